@@ -66,7 +66,7 @@ func TestDependencies(t *testing.T) {
 		{"cmd/proxy", "client commitcheck internal/... " + generated, [][]string{iceberg, clouds, databases, generators}},
 		{"client", "commitcheck internal/wire/retryafter " + runtime, [][]string{iceberg, clouds, databases, generators, routers}},
 		{"client/clienttest", "internal/faultproxy", [][]string{iceberg, clouds, databases, generators, routers}},
-		{"cmd/conform", "conformance/... client/clienttest internal/durations internal/faultproxy internal/flaghelp spec internal/wire/retryafter internal/conform/speccheck internal/textfile internal/version internal/conform/workload " + generated, [][]string{iceberg, clouds, databases, generators}},
+		{"cmd/conform", "conformance/... client/clienttest internal/durations internal/faultproxy internal/flaghelp spec internal/wire/retryafter internal/wire/speccheck internal/textfile internal/version internal/workload " + generated, [][]string{iceberg, clouds, databases, generators}},
 
 		{"cmd/server/catalog/metadata/...", catalog + runtime, [][]string{optionalClouds, databases, generators, routers}},
 		{"cmd/server/catalog/...", catalog + generated + " " + sqlstore, [][]string{optionalClouds, generators}},

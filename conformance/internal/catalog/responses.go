@@ -13,7 +13,7 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 	"github.com/onceberg/onceberg/conformance/internal/runner"
 	"github.com/onceberg/onceberg/generated"
-	"github.com/onceberg/onceberg/internal/conform/speccheck"
+	"github.com/onceberg/onceberg/internal/wire/speccheck"
 )
 
 // SchemaCase is the ID of the cases that compare all responses of an operation with the spec's schemas. A wrong member

@@ -13,8 +13,8 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
-	"github.com/onceberg/onceberg/internal/conform/workload"
 	"github.com/onceberg/onceberg/internal/wait"
+	"github.com/onceberg/onceberg/internal/workload"
 )
 
 const (

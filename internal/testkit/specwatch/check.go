@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/onceberg/onceberg/internal/conform/speccheck"
+	"github.com/onceberg/onceberg/internal/wire/speccheck"
 )
 
 // maxBodySize is the size above which bodies aren't validated.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/onceberg/onceberg/internal/conform/speccheck"
+	"github.com/onceberg/onceberg/internal/wire/speccheck"
 )
 
 // object is a JSON object in the spec.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/onceberg/onceberg/internal/conform/workload"
+	"github.com/onceberg/onceberg/internal/workload"
 	"github.com/onceberg/onceberg/runtime"
 )
 

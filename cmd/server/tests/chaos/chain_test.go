@@ -1,6 +1,6 @@
 package chaos
 
-import "github.com/onceberg/onceberg/internal/conform/workload"
+import "github.com/onceberg/onceberg/internal/workload"
 
 // checkChains follows each table and view from its creation to its current metadata, checking that
 // every version builds on the previous one.

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/onceberg/onceberg/internal/conform/workload"
+	"github.com/onceberg/onceberg/internal/workload"
 )
 
 // kind is a kind of violation.

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/onceberg/onceberg/internal/conform/workload"
+	"github.com/onceberg/onceberg/internal/workload"
 )
 
 // event is a committed change of the catalog. A trigger records it in the same transaction.

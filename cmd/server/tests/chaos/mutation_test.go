@@ -11,7 +11,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/onceberg/onceberg/internal/conform/workload"
+	"github.com/onceberg/onceberg/internal/workload"
 	"github.com/onceberg/onceberg/runtime"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/onceberg/onceberg/client/clienttest"
-	"github.com/onceberg/onceberg/internal/conform/workload"
+	"github.com/onceberg/onceberg/internal/workload"
 )
 
 func steps(seed uint64, client, n int) []workload.Step {

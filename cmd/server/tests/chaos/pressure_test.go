@@ -13,10 +13,10 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"github.com/onceberg/onceberg/cmd/server/internal/testminio"
-	"github.com/onceberg/onceberg/internal/conform/workload"
 	"github.com/onceberg/onceberg/internal/faultproxy"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
 	"github.com/onceberg/onceberg/internal/wait"
+	"github.com/onceberg/onceberg/internal/workload"
 )
 
 const (

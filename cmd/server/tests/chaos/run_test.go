@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/client/clienttest"
-	"github.com/onceberg/onceberg/internal/conform/workload"
 	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
 	"github.com/onceberg/onceberg/internal/wait"
+	"github.com/onceberg/onceberg/internal/workload"
 )
 
 const (

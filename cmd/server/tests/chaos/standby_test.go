@@ -10,10 +10,10 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/onceberg/onceberg/internal/conform/workload"
 	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
 	"github.com/onceberg/onceberg/internal/wait"
+	"github.com/onceberg/onceberg/internal/workload"
 )
 
 // TestAbsentStandby sends mutations while the synchronous standby is away. The nodes give up each commit after a few

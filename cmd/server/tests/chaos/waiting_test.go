@@ -14,10 +14,10 @@ import (
 	"github.com/google/uuid"
 	"github.com/uptrace/bun"
 
-	"github.com/onceberg/onceberg/internal/conform/workload"
 	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
 	"github.com/onceberg/onceberg/internal/wait"
+	"github.com/onceberg/onceberg/internal/workload"
 )
 
 // waitingClients is the number of clients that send the same request.

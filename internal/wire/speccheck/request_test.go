@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/onceberg/onceberg/internal/conform/speccheck"
+	"github.com/onceberg/onceberg/internal/wire/speccheck"
 )
 
 func TestCheckRequest(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/onceberg/onceberg/internal/conform/speccheck"
+	"github.com/onceberg/onceberg/internal/wire/speccheck"
 )
 
 func TestCheckResponse(t *testing.T) {
