@@ -81,13 +81,13 @@ func isBaselineEntry(fields []string) bool {
 		return slices.Contains([]Status{Pass, Fail, Inconclusive}, Status(fields[0]))
 	}
 	if len(fields) > 2 && Status(fields[0]) == Pass {
-		return !slices.ContainsFunc(fields[2:], func(symptom string) bool { return !describesExtent(symptom) })
+		return !slices.ContainsFunc(fields[2:], func(symptom string) bool { return !isCoverageSymptom(symptom) })
 	}
 	return len(fields) >= 4 && Status(fields[0]) == Fail && runner.Level(fields[2]).Rank() > 0 && runner.Harm(fields[3]).Rank() > 0
 }
 
-// describesExtent reports whether a symptom says how much a case has checked.
-func describesExtent(symptom string) bool {
+// isCoverageSymptom reports whether a symptom says how much a case has checked.
+func isCoverageSymptom(symptom string) bool {
 	return symptom == runner.Complete || strings.HasPrefix(symptom, runner.Untested)
 }
 
@@ -143,10 +143,10 @@ func (b Baseline) keepsRace(r Result) bool {
 func (b Baseline) covers(r Result) bool {
 	failures := b.failures(r.name())
 	// Each update can add a line to a race, and one run can fail in the ways of several lines.
-	allWays := slices.Concat(b.details(r.name())...)
+	allFailureModes := slices.Concat(b.details(r.name())...)
 	for i, f := range failures {
 		if listsFailures(f.symptoms) {
-			failures[i].symptoms = allWays
+			failures[i].symptoms = allFailureModes
 		}
 	}
 	return failures == nil || slices.ContainsFunc(failures, func(f knownFailure) bool { return f.covers(r) })
@@ -189,7 +189,7 @@ func (b Baseline) details(name string) (all [][]string) {
 
 func (b Baseline) failures(name string) (all []knownFailure) {
 	for _, words := range b.details(name) {
-		if len(words) >= 2 && !describesExtent(words[0]) {
+		if len(words) >= 2 && !isCoverageSymptom(words[0]) {
 			all = append(all, knownFailure{runner.Level(words[0]), runner.Harm(words[1]), words[2:]})
 		}
 	}
@@ -201,7 +201,7 @@ func (b Baseline) failures(name string) (all []knownFailure) {
 func (b Baseline) lostParts(r Result) (parts []string) {
 	known := slices.Concat(b.details(r.name())...)
 	for _, symptom := range r.Symptoms {
-		if part, found := strings.CutPrefix(symptom, runner.Untested); found && slices.ContainsFunc(known, describesExtent) && !slices.Contains(known, symptom) {
+		if part, found := strings.CutPrefix(symptom, runner.Untested); found && slices.ContainsFunc(known, isCoverageSymptom) && !slices.Contains(known, symptom) {
 			parts = append(parts, part)
 		}
 	}
@@ -212,8 +212,8 @@ func (b Baseline) lostParts(r Result) (parts []string) {
 func (f knownFailure) covers(r Result) bool {
 	level, harm := runner.Level(r.Level).Rank()-f.level.Rank(), runner.Harm(r.Harm).Rank()-f.harm.Rank()
 	isNew := func(symptom string) bool {
-		return !describesExtent(symptom) && !slices.ContainsFunc(f.symptoms, func(known string) bool {
-			return known == symptom || isEarlierForm(known, symptom, r.MissingField)
+		return !isCoverageSymptom(symptom) && !slices.ContainsFunc(f.symptoms, func(known string) bool {
+			return known == symptom || matchesLegacySymptom(known, symptom, r.MissingField)
 		})
 	}
 	if level > 0 || harm > 0 {
@@ -221,7 +221,7 @@ func (f knownFailure) covers(r Result) bool {
 	}
 	if listsFailures(f.symptoms) || !listsFailures(r.Symptoms) {
 		// Without a symptom, only the harm identifies a failure.
-		hasSymptom := slices.ContainsFunc(r.Symptoms, func(symptom string) bool { return !describesExtent(symptom) })
+		hasSymptom := slices.ContainsFunc(r.Symptoms, func(symptom string) bool { return !isCoverageSymptom(symptom) })
 		isIdentified := hasSymptom || harm == 0
 		return isIdentified && !slices.ContainsFunc(r.Symptoms, isNew)
 	}
@@ -249,9 +249,9 @@ func (b Baseline) remove(name string) {
 	maps.DeleteFunc(b, func(key string, _ Status) bool { return key == name || strings.HasPrefix(key, name+" ") })
 }
 
-// isEarlierForm reports whether an earlier release could have written the known symptom for this one. It named only the list
+// matchesLegacySymptom reports whether an earlier release could have written the known symptom for this one. It named only the list
 // for a wrong element, and the first member for a missing object.
-func isEarlierForm(known, symptom string, isMissing bool) bool {
+func matchesLegacySymptom(known, symptom string, isMissing bool) bool {
 	known = runner.At + strings.Replace(known, "snapshots-is-but-the", "/snapshots", 1) + "/"
 	return strings.HasPrefix(symptom+"/", known) || strings.HasPrefix(known, symptom+"/") && isMissing
 }

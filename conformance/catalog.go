@@ -64,8 +64,8 @@ func WriteCatalogCases(w io.Writer) error {
 	return render.WriteCases(w, describe(catalog.Cases()), catalog.Untested)
 }
 
-// minCasesOfCause is the number of cases that make their common finding a root cause.
-const minCasesOfCause = 3
+// minCasesPerCause is the number of cases that make their common finding a root cause.
+const minCasesPerCause = 3
 
 // wasDeniedCreation reports whether the server rejected an object that the case needed, possibly
 // because of its location. A 404 or a conflict says nothing about the location.
@@ -77,7 +77,7 @@ func (r Result) wasDeniedCreation() bool {
 // catalogCauses returns the symptoms that several cases have in common.
 func (r *Report) catalogCauses() (causes []string) {
 	for _, group := range r.content().Findings() {
-		if first := group[0]; first.Blocks() && len(group) >= minCasesOfCause {
+		if first := group[0]; first.Blocks() && len(group) >= minCasesPerCause {
 			text := fmt.Sprintf("%s and %d more (%s): %s", first.Name(), len(group)-1, first.Status, first.Finding)
 			if r.Result(first.Operation, first.Case).wasDeniedCreation() {
 				text += parentHint

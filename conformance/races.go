@@ -15,8 +15,8 @@ const (
 	confirmingRuns = 3
 )
 
-// unsteadyNote begins the finding of a race that is worse than in the baseline, but not in each repetition.
-const unsteadyNote = "intermittently worse than the baseline: "
+// intermittentNote begins the finding of a race that is worse than in the baseline, but not in each repetition.
+const intermittentNote = "intermittently worse than the baseline: "
 
 // isRace reports whether the same server can pass and fail a case. The case forms includes concurrent duplicates.
 func isRace(caseID string) bool { return runner.DependsOnTiming(caseID) || caseID == "forms" }
@@ -79,7 +79,7 @@ func (r *Report) confirmRaces(b Baseline, cases []runner.Case, run caseRunner) {
 		case isWorse(next):
 		case earlier.counts() && earlier.Status != Skipped:
 			earlier.Known, earlier.Intermittent = true, true
-			earlier.Finding = unsteadyNote + earlier.Finding
+			earlier.Finding = intermittentNote + earlier.Finding
 		default:
 			*earlier = next
 		}

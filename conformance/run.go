@@ -103,15 +103,15 @@ func (r *Report) runWith(ctx context.Context, client *rest.Client, options Optio
 		done++
 		options.OnResult(options.Baseline.judge(result), done, len(r.Results))
 	}
-	var doubtful []int // failures that may repeat those of other cases
+	var maybeRepeated []int // failures that may repeat those of other cases
 	isComplete := runCases(cases, func(i int, result Result) {
 		if r.Results[i] = result; result.Status == Fail && cases[i].Originals != nil {
-			doubtful = append(doubtful, i)
+			maybeRepeated = append(maybeRepeated, i)
 		} else {
 			publish(result)
 		}
 	})
-	for _, i := range slices.Sorted(slices.Values(doubtful)) { // a case precedes the variant that explains it, which can be skipped too
+	for _, i := range slices.Sorted(slices.Values(maybeRepeated)) { // a case precedes the variant that explains it, which can be skipped too
 		r.skipRepeated(&r.Results[i], cases[i].Originals)
 		publish(r.Results[i])
 	}

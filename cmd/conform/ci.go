@@ -114,21 +114,21 @@ func describeAccepted(r *conformance.Report) (text string) {
 	return text
 }
 
-// warnOfOldRaces names the failed races that a line of release 0.6 or earlier excuses. Such a line lacks the ways in
+// warnAboutLegacyRaces names the failed races that a line of release 0.6 or earlier excuses. Such a line lacks the ways in
 // which the race fails, so it can also excuse a new fault.
-func warnOfOldRaces(b conformance.Baseline, r *conformance.Report, stderr io.Writer) {
-	isWay := func(symptom string) bool { return strings.HasPrefix(symptom, "failure:") }
+func warnAboutLegacyRaces(b conformance.Baseline, r *conformance.Report, stderr io.Writer) {
+	isFailureMode := func(symptom string) bool { return strings.HasPrefix(symptom, "failure:") }
 	hasOldLine := map[string]bool{}
 	for key, status := range b {
 		words := strings.Fields(key)
-		if status == conformance.Fail && len(words) > 1 && !slices.ContainsFunc(words, isWay) {
+		if status == conformance.Fail && len(words) > 1 && !slices.ContainsFunc(words, isFailureMode) {
 			hasOldLine[words[0]] = true
 		}
 	}
 	var names []string
 	for _, result := range r.Results {
 		name := result.Operation + "/" + result.Case
-		if result.Known && hasOldLine[name] && slices.ContainsFunc(result.Symptoms, isWay) {
+		if result.Known && hasOldLine[name] && slices.ContainsFunc(result.Symptoms, isFailureMode) {
 			names = append(names, name)
 		}
 	}

@@ -194,7 +194,7 @@ func (s *settings) testServer(ctx context.Context, url string, stdout, stderr io
 	if err != nil {
 		return 0, err
 	}
-	warnOfOldRaces(s.options.Baseline, report, stderr)
+	warnAboutLegacyRaces(s.options.Baseline, report, stderr)
 	if err := s.ci.writeFiles(baseline, report, stderr); err != nil {
 		return 0, err
 	}

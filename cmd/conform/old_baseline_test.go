@@ -21,7 +21,7 @@ func TestWarningOfOldRaces(t *testing.T) {
 		}}}
 		baseline.Apply(report)
 		var out strings.Builder
-		warnOfOldRaces(baseline, report, &out)
+		warnAboutLegacyRaces(baseline, report, &out)
 		if strings.Contains(out.String(), "updateTable/concurrent") != wantsWarning {
 			t.Errorf("%q: the warning is %q", details, &out)
 		}

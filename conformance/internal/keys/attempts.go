@@ -33,36 +33,36 @@ var (
 // Kinds of first attempts that succeed, but change nothing. Servers often return early from them, before they store the key.
 var (
 	noChange = &attemptKind{"no-change", "the removal of a missing property", map[string]preparation{
-		"updateProperties":  prepareIdleUpdate(removeAbsentProperty),
-		"updateTable":       prepareIdleCommit(rest.Tables, removeAbsentProperty),
-		"commitTransaction": inTransaction(prepareIdleCommit(rest.Tables, removeAbsentProperty)),
-		"replaceView":       prepareIdleCommit(rest.Views, removeAbsentProperty),
-	}, (*caseRun).sendIdleAttempt}
+		"updateProperties":  prepareNoOpUpdate(removeAbsentProperty),
+		"updateTable":       prepareNoOpCommit(rest.Tables, removeAbsentProperty),
+		"commitTransaction": inTransaction(prepareNoOpCommit(rest.Tables, removeAbsentProperty)),
+		"replaceView":       prepareNoOpCommit(rest.Views, removeAbsentProperty),
+	}, (*caseRun).sendNoOpAttempt}
 	sameValue = &attemptKind{"same-value", "an update to the current value", map[string]preparation{
-		"updateProperties":  prepareIdleUpdate(setSameValue),
-		"updateTable":       prepareIdleCommit(rest.Tables, setSameValue),
-		"commitTransaction": inTransaction(prepareIdleCommit(rest.Tables, setSameValue)),
-		"replaceView":       prepareIdleCommit(rest.Views, setSameValue),
-		"registerTable":     prepareIdleOverwrite,
-	}, (*caseRun).sendIdleAttempt}
+		"updateProperties":  prepareNoOpUpdate(setSameValue),
+		"updateTable":       prepareNoOpCommit(rest.Tables, setSameValue),
+		"commitTransaction": inTransaction(prepareNoOpCommit(rest.Tables, setSameValue)),
+		"replaceView":       prepareNoOpCommit(rest.Views, setSameValue),
+		"registerTable":     prepareNoOpOverwrite,
+	}, (*caseRun).sendNoOpAttempt}
 	noUpdates = &attemptKind{"no-updates", "a commit without updates", map[string]preparation{
 		"updateTable":       prepareEmptyCommit,
 		"commitTransaction": inTransaction(prepareEmptyCommit),
-	}, (*caseRun).sendIdleAttempt}
+	}, (*caseRun).sendNoOpAttempt}
 )
 
 // Kinds of first attempts that are refused. Most operations can get both 404 and 409, from different parts of a server.
 var (
-	refusal      = &attemptKind{"refusal", "a rejected request", preparations, (*caseRun).sendRefusedVariant}
-	otherRefusal = &attemptKind{"other-refusal", "a request rejected because of another object", map[string]preparation{
-		"dropNamespace":     prepareDropOfUsedNamespace,
+	rejection      = &attemptKind{"refusal", "a rejected request", preparations, (*caseRun).sendRejectedVariant}
+	otherRejection = &attemptKind{"other-refusal", "a request rejected because of another object", map[string]preparation{
+		"dropNamespace":     prepareNonEmptyNamespaceDrop,
 		"createTable":       prepareCreationWithoutNamespace(rest.Tables),
 		"createView":        prepareCreationWithoutNamespace(rest.Views),
 		"updateTable":       prepareCommitWithoutTable,
 		"commitTransaction": inTransaction(prepareCommitWithoutTable),
 		"renameTable":       prepareRenameToUsedName(rest.Tables),
 		"renameView":        prepareRenameToUsedName(rest.Views),
-	}, (*caseRun).sendRefusedAttempt}
+	}, (*caseRun).sendRejectedAttempt}
 )
 
 // sendAttempt prepares a first attempt of the case's operation, and sends it.
@@ -90,8 +90,8 @@ func (r *caseRun) sendAppend(p *preparedRequest) (*firstAttempt, error) {
 	return r.sendFirstAttempt(p)
 }
 
-// sendIdleAttempt sends a request that needs no change. A server may write new metadata nevertheless.
-func (r *caseRun) sendIdleAttempt(p *preparedRequest) (*firstAttempt, error) {
+// sendNoOpAttempt sends a request that needs no change. A server may write new metadata nevertheless.
+func (r *caseRun) sendNoOpAttempt(p *preparedRequest) (*firstAttempt, error) {
 	f := r.sendWithNewKey(p)
 	if !f.response.OK() {
 		return nil, r.explainKeyFailure(p.request, f.response)
@@ -100,15 +100,15 @@ func (r *caseRun) sendIdleAttempt(p *preparedRequest) (*firstAttempt, error) {
 	return f, r.Err
 }
 
-func (r *caseRun) sendRefusedVariant(p *preparedRequest) (*firstAttempt, error) {
-	if p.refused == nil {
-		return nil, errNoRefusal
+func (r *caseRun) sendRejectedVariant(p *preparedRequest) (*firstAttempt, error) {
+	if p.rejected == nil {
+		return nil, errNoRejection
 	}
-	m, fix := p.refused()
-	return r.sendRefusedAttempt(&preparedRequest{mutation: m, undo: fix})
+	m, fix := p.rejected()
+	return r.sendRejectedAttempt(&preparedRequest{mutation: m, undo: fix})
 }
 
-func (r *caseRun) sendRefusedAttempt(p *preparedRequest) (*firstAttempt, error) {
+func (r *caseRun) sendRejectedAttempt(p *preparedRequest) (*firstAttempt, error) {
 	f := r.sendWithNewKey(p)
 	if f.response.Refused() && !f.response.IsCallerSpecific() {
 		return f, nil
@@ -131,34 +131,34 @@ func (r *caseRun) sendRefusedAttempt(p *preparedRequest) (*firstAttempt, error) 
 // initialProperties are the properties of a new table or view of the suite.
 var initialProperties = map[string]string{"conform.step": "0"}
 
-func removeAbsentProperty(s subject) rest.Request { return s.removeRequest(rivalProperty) }
+func removeAbsentProperty(s subject) rest.Request { return s.removeRequest(otherClientProperty) }
 
 func setSameValue(s subject) rest.Request { return s.setRequest(initialProperties) }
 
-// untilRivalUpdate prepares a mutation that changes nothing until another client updates its subject.
-func (r *caseRun) untilRivalUpdate(m mutation) *preparedRequest {
-	return &preparedRequest{mutation: m, undo: r.newSender(m.subject.setRequest(rivalProperties("set")))}
+// noOpUntilUpdated prepares a mutation that changes nothing until another client updates its subject.
+func (r *caseRun) noOpUntilUpdated(m mutation) *preparedRequest {
+	return &preparedRequest{mutation: m, undo: r.newSender(m.subject.setRequest(otherClientProperties("set")))}
 }
 
-func prepareIdleUpdate(request func(subject) rest.Request) preparation {
+func prepareNoOpUpdate(request func(subject) rest.Request) preparation {
 	return func(r *caseRun) *preparedRequest {
 		name := r.CreateNamespace(initialProperties)
-		return r.untilRivalUpdate(r.onNamespace(request(namespaceName(name)), name))
+		return r.noOpUntilUpdated(r.onNamespace(request(namespaceName(name)), name))
 	}
 }
 
-func prepareIdleCommit(k rest.Kind, request func(subject) rest.Request) preparation {
+func prepareNoOpCommit(k rest.Kind, request func(subject) rest.Request) preparation {
 	return func(r *caseRun) *preparedRequest {
 		o := r.createObject(k, r.CreateNamespace(nil), "idle")
-		return r.untilRivalUpdate(r.onObject(request(o), o))
+		return r.noOpUntilUpdated(r.onObject(request(o), o))
 	}
 }
 
-func prepareIdleOverwrite(r *caseRun) *preparedRequest {
+func prepareNoOpOverwrite(r *caseRun) *preparedRequest {
 	table := r.createObject(rest.Tables, r.CreateNamespace(nil), "idle")
 	q := rest.RegisterRequest(rest.Tables, table.namespace, table.name, table.location)
 	rest.AsObject(q.Body)["overwrite"] = true
-	return r.untilRivalUpdate(r.onObject(q, table))
+	return r.noOpUntilUpdated(r.onObject(q, table))
 }
 
 // prepareEmptyCommit prepares a commit that has only requirements. A second execution fails if the table has got a column.
@@ -171,7 +171,7 @@ func prepareEmptyCommit(r *caseRun) *preparedRequest {
 	}
 }
 
-func prepareDropOfUsedNamespace(r *caseRun) *preparedRequest {
+func prepareNonEmptyNamespaceDrop(r *caseRun) *preparedRequest {
 	table := r.createObject(rest.Tables, r.CreateNamespace(nil), "content")
 	drop := namespaceName(table.namespace).dropRequest()
 	return &preparedRequest{mutation: r.onNamespace(drop, table.namespace), undo: r.newSender(table.dropRequest())}
@@ -191,7 +191,7 @@ func prepareCommitWithoutTable(r *caseRun) *preparedRequest {
 	table := object{kind: rest.Tables, namespace: r.CreateNamespace(nil), name: "missing"}
 	return &preparedRequest{
 		mutation: r.onObject(table.setRequest(initialProperties), table),
-		undo:     r.newSender(table.createRequest(rivalProperties("created"))),
+		undo:     r.newSender(table.createRequest(otherClientProperties("created"))),
 	}
 }
 

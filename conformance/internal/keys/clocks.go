@@ -99,7 +99,7 @@ func (r *caseRun) sendWithOldKey(lag time.Duration) (*firstAttempt, error) {
 	case after.equal(before):
 		return nil, runner.Passf("the server rejects keys that are older than the lifetime (%d)", f.response.Status)
 	case f.response.Refused():
-		return nil, r.harmOfRefusal(f.response).Failf("a request with a key older than the lifetime got %v, but was applied. %s", f.response, describeChange(before, after)).
+		return nil, r.rejectionHarm(f.response).Failf("a request with a key older than the lifetime got %v, but was applied. %s", f.response, describeChange(before, after)).
 			Wantf("a success, or no change to the catalog")
 	}
 	return nil, fmt.Errorf("a request with a key older than the lifetime got %v", f.response)

@@ -39,7 +39,7 @@ func prepareUpdateTable(r *caseRun) *preparedRequest {
 			other := r.createObject(rest.Tables, table.namespace, "other")
 			return r.newCommit(other, other.commitBody(setPropertySteps("4", "5")))
 		},
-		refused: func() (mutation, func()) {
+		rejected: func() (mutation, func()) {
 			return r.newCommit(table, table.commitBody(setPropertySteps("4", "5"), needsSecondColumn)),
 				r.newSender(r.newCommit(table, table.commitBody(addSecondColumn)).request)
 		},
@@ -65,7 +65,7 @@ func prepareCommitTransaction(r *caseRun) *preparedRequest {
 		mutation:  commit(setPropertySteps("4", "5")),
 		undo:      r.newSender(commit(setPropertySteps("0")).request),
 		otherBody: func() mutation { return commit(setPropertySteps("4", "6")) },
-		refused: func() (mutation, func()) {
+		rejected: func() (mutation, func()) {
 			return commit(setPropertySteps("4", "5"), needsSecondColumn), r.newSender(r.newCommit(two, two.commitBody(addSecondColumn)).request)
 		},
 	}
@@ -86,7 +86,7 @@ func prepareReplaceView(r *caseRun) *preparedRequest {
 		}, setPropertySteps("0")...))).request),
 		otherBody:     func() mutation { return replace(view, "select 3 as id") },
 		otherResource: func() mutation { return replace(r.createObject(rest.Views, view.namespace, "other"), "select 2 as id") },
-		refused: func() (mutation, func()) {
+		rejected: func() (mutation, func()) {
 			missing := replace(object{kind: rest.Views, namespace: view.namespace, name: "missing"}, "select 2 as id")
 			missing.request.Body.(map[string]any)["requirements"] = []any{}
 			return missing, r.newSender(rest.Views.CreateRequest(view.namespace, "missing"))

@@ -15,19 +15,19 @@ func withInvalidToken(key string) rest.SendOptions {
 // replayed to an invalid one.
 func testAuthorization(r *caseRun, p *preparedRequest) error {
 	key := newKey()
-	refusal := r.Send(p.request, withInvalidToken(key))
+	rejected := r.Send(p.request, withInvalidToken(key))
 	switch {
-	case refusal.OK():
+	case rejected.OK():
 		return runner.Skipf("the server does not check tokens")
-	case !refusal.IsCallerSpecific():
-		return fmt.Errorf("a request with an invalid token got %v instead of 401", refusal)
+	case !rejected.IsCallerSpecific():
+		return fmt.Errorf("a request with an invalid token got %v instead of 401", rejected)
 	}
 	if got := r.Send(p.request, rest.WithKey(key)); got.Refused() {
 		if !r.Send(p.request, compareWithoutKey).OK() {
 			return fmt.Errorf("the request failed both with and without a key: %v", got)
 		}
 		r.Decide() // the token has not expired
-		return runner.RefusedRequest.Failf("the retry with a valid token got %v, after an attempt with an invalid token got %v", got, refusal).
+		return runner.RefusedRequest.Failf("the retry with a valid token got %v, after an attempt with an invalid token got %v", got, rejected).
 			Wantf("a success")
 	} else if !got.OK() {
 		return r.explainKeyFailure(p.request, got)

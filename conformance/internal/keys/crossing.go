@@ -15,12 +15,12 @@ import (
 // Reasons why a kind of attempt or an event does not apply to an operation, on any server.
 var (
 	errNoSuchAttempt = runner.Skipf("does not apply to this operation")
-	errNoRefusal     = runner.Skipf("the suite cannot provoke a 4xx for this operation")
+	errNoRejection   = runner.Skipf("the suite cannot provoke a 4xx for this operation")
 	errInvisible     = runner.Skipf("the operation has no effect that the suite can observe")
 )
 
 // mainKinds are the kinds of first attempts that meet each event.
-var mainKinds = []*attemptKind{change, appending, noChange, refusal}
+var mainKinds = []*attemptKind{change, appending, noChange, rejection}
 
 // cell is a kind of first attempt with the event before its retry.
 type cell struct {
@@ -194,7 +194,7 @@ var basicCells = []struct {
 	{cell{change, undone}, "undone", []*attemptKind{change}},
 	{cell{appending, nothing}, "forms", []*attemptKind{appending}},
 	{cell{noChange, undone}, "no-change", []*attemptKind{noChange}},
-	{cell{refusal, undone}, "refusal", []*attemptKind{refusal, otherRefusal}},
+	{cell{rejection, undone}, "refusal", []*attemptKind{rejection, otherRejection}},
 }
 
 // skipRepeatedFailure skips a failed cell if a basic cell fails at least as badly. The event is then not the cause.
@@ -220,7 +220,7 @@ func (r *caseRun) skipRepeatedFailure(run *cellRun) {
 // summarize returns the outcome of the worst cell. The kinds that fail are its symptoms, so a baseline notices a further one.
 func (r *caseRun) summarize(runs []*cellRun) error {
 	runs = slices.DeleteFunc(runs, func(run *cellRun) bool {
-		return errors.Is(run.err, errNoSuchAttempt) || errors.Is(run.err, errNoRefusal)
+		return errors.Is(run.err, errNoSuchAttempt) || errors.Is(run.err, errNoRejection)
 	})
 	if len(runs) == 0 {
 		return errNoSuchAttempt

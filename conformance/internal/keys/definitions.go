@@ -133,7 +133,7 @@ var basicDefinitions = []*definition{
 	{runner.Description{
 		ID: "refusal", Title: "a final 4xx is replayed even if the request would now succeed", Level: runner.Must,
 		Sentence: finalOutcomes, Source: keyParameter,
-	}, cell{refusal, undone}.test, runner.UnstoredRejection},
+	}, cell{rejection, undone}.test, runner.UnstoredRejection},
 	{runner.Description{
 		ID: "authorization", Title: "401 and 403 are not replayed, and replays require a valid token", Level: runner.Should,
 		Sentence: "A rejection that depends on the credentials is not a final outcome", Source: keyParameter,
@@ -157,7 +157,7 @@ var crossedDefinitions = []*definition{
 	{runner.Description{
 		ID: "other-refusal", Title: "other 4xx responses, such as for dropping a non-empty namespace, are replayed", Level: runner.Must,
 		Sentence: finalOutcomes, Source: keyParameter,
-	}, cross([]*attemptKind{otherRefusal}, nothing, undone), runner.UnstoredRejection},
+	}, cross([]*attemptKind{otherRejection}, nothing, undone), runner.UnstoredRejection},
 	{runner.Description{
 		ID: "later-commit", Title: "a retry after a later commit to the same object is replayed", Level: runner.Must, SafeRetries: true,
 		Sentence: equivalentResponse, Source: keyParameter,

@@ -59,7 +59,7 @@ func undoAttempt(r *caseRun, f *firstAttempt) error {
 	if f.undo == nil {
 		return errInvisible
 	}
-	f.keepsRights = true // the principal could send the request in this state before
+	f.staysAuthorized = true // the principal could send the request in this state before
 	return exposeSecondRun(r, f)
 }
 
@@ -82,12 +82,12 @@ func (r *caseRun) ensureSubject(f *firstAttempt) error {
 	return r.Err
 }
 
-// sendAsRival sends a request of another client. It has a key, because a server may keep only the last key of each object.
-func (r *caseRun) sendAsRival(q rest.Request) error {
-	return r.sendAsRivalWithNote(q, "another client")
+// sendAsOtherClient sends a request of another client. It has a key, because a server may keep only the last key of each object.
+func (r *caseRun) sendAsOtherClient(q rest.Request) error {
+	return r.sendAsOtherClientWithNote(q, "another client")
 }
 
-func (r *caseRun) sendAsRivalWithNote(q rest.Request, note string) error {
+func (r *caseRun) sendAsOtherClientWithNote(q rest.Request, note string) error {
 	operation := q.Operation().ID
 	if err := r.RequireAdvertised(operation); err != nil {
 		return err
@@ -110,11 +110,11 @@ func commitLater(commits int) func(*caseRun, *firstAttempt) error {
 			note = rest.ManyKeysNote
 		}
 		for n := range commits {
-			if err := r.sendAsRivalWithNote(f.subject.setRequest(rivalProperties(strconv.Itoa(n))), note); err != nil {
+			if err := r.sendAsOtherClientWithNote(f.subject.setRequest(otherClientProperties(strconv.Itoa(n))), note); err != nil {
 				return err
 			}
 		}
-		r.SendOrSetError(f.subject.setRequest(rivalProperties("last")))
+		r.SendOrSetError(f.subject.setRequest(otherClientProperties("last")))
 		if f.response.Refused() {
 			return exposeSecondRun(r, f)
 		}
@@ -149,14 +149,14 @@ func renameSubject(r *caseRun, f *firstAttempt) error {
 	f.state = func() catalogState {
 		return original.readState().join(r.stateReader(to)())
 	}
-	return r.sendAsRival(r.newRename(from, to).request)
+	return r.sendAsOtherClient(r.newRename(from, to).request)
 }
 
 func dropSubject(r *caseRun, f *firstAttempt) error {
 	if err := r.ensureSubject(f); err != nil {
 		return err
 	}
-	return r.sendAsRival(f.subject.dropRequest())
+	return r.sendAsOtherClient(f.subject.dropRequest())
 }
 
 func purgeSubject(r *caseRun, f *firstAttempt) error {
@@ -165,7 +165,7 @@ func purgeSubject(r *caseRun, f *firstAttempt) error {
 	}
 	purge := f.subject.dropRequest()
 	purge.Query = rest.Purge
-	return r.sendAsRival(purge)
+	return r.sendAsOtherClient(purge)
 }
 
 // waitForPurge gives a server time to delete the files in the background. A replay that needs them would succeed before that.
@@ -182,14 +182,14 @@ func recreateSubject(r *caseRun, f *firstAttempt) error {
 	if err := dropSubject(r, f); err != nil {
 		return err
 	}
-	return r.sendAsRival(f.subject.createRequest(rivalProperties("created")))
+	return r.sendAsOtherClient(f.subject.createRequest(otherClientProperties("created")))
 }
 
 // checkSameObject checks that a replay describes the table or view of the first response.
 func checkSameObject(first, retry rest.Response) error {
-	for _, member := range []string{"table-uuid", "view-uuid"} {
-		want := first.Field("metadata", member)
-		got := retry.Field("metadata", member)
+	for _, field := range []string{"table-uuid", "view-uuid"} {
+		want := first.Field("metadata", field)
+		got := retry.Field("metadata", field)
 		if want == "" || got == want {
 			continue
 		}
@@ -198,8 +198,8 @@ func checkSameObject(first, retry rest.Response) error {
 				Wantf("a response with metadata")
 		}
 		return runner.WrongData.Failf("the retry got the metadata of a different object, with %s %s instead of %s. "+
-			"The spec allows a newer state, but the client will mistake this object for its own", member, got, want).At(runner.Quality).
-			About(retry).Wantf("the %s %s", member, want)
+			"The spec allows a newer state, but the client will mistake this object for its own", field, got, want).At(runner.Quality).
+			About(retry).Wantf("the %s %s", field, want)
 	}
 	return nil
 }

@@ -188,10 +188,10 @@ func (r *caseRun) testForm(f form) (string, error) {
 }
 
 // without returns the form of a request that lacks an optional member.
-func without(prepare func(*caseRun) *preparedRequest, member string) func(*caseRun) *preparedRequest {
+func without(prepare func(*caseRun) *preparedRequest, field string) func(*caseRun) *preparedRequest {
 	return func(r *caseRun) *preparedRequest {
 		p := prepare(r)
-		delete(rest.AsObject(p.request.Body), member)
+		delete(rest.AsObject(p.request.Body), field)
 		return p
 	}
 }

@@ -27,8 +27,8 @@ type preparedRequest struct {
 	// otherBody returns a request of the same operation with a different body or query, and
 	// otherResource a request with a different path. Nil if such a request is not possible.
 	otherBody, otherResource func() mutation
-	// refused returns a request that fails until fix is called. Optional.
-	refused func() (m mutation, fix func())
+	// rejected returns a request that fails until fix is called. Optional.
+	rejected func() (m mutation, fix func())
 }
 
 // preparations contains a function for each operationId. It creates the objects that the operation needs,
@@ -75,7 +75,7 @@ func prepareCreateNamespace(r *caseRun) *preparedRequest {
 		mutation:  create(name),
 		undo:      r.newSender(rest.DeleteRequest(rest.NamespacePath(name))),
 		otherBody: func() mutation { return create(other) },
-		refused: func() (mutation, func()) {
+		rejected: func() (mutation, func()) {
 			r.SendOrSetError(rest.CreateNamespaceRequest(other, nil))
 			return create(other), r.newSender(rest.DeleteRequest(rest.NamespacePath(other)))
 		},
@@ -91,7 +91,7 @@ func prepareDropNamespace(r *caseRun) *preparedRequest {
 		mutation:      drop(name),
 		undo:          r.newSender(rest.CreateNamespaceRequest(name, nil)),
 		otherResource: func() mutation { return drop(r.CreateNamespace(nil)) },
-		refused: func() (mutation, func()) {
+		rejected: func() (mutation, func()) {
 			missing := r.NewNamespaceName()
 			return drop(missing), r.newSender(rest.CreateNamespaceRequest(missing, nil))
 		},
@@ -112,7 +112,7 @@ func prepareUpdateProperties(r *caseRun) *preparedRequest {
 		undo:          r.newSender(rest.Post(rest.NamespacePath(name)+"/properties", map[string]any{"updates": before})),
 		otherBody:     func() mutation { return update(name, "2") },
 		otherResource: func() mutation { return update(r.CreateNamespace(before), "1") },
-		refused: func() (mutation, func()) {
+		rejected: func() (mutation, func()) {
 			missing := r.NewNamespaceName()
 			return update(missing, "1"), r.newSender(rest.CreateNamespaceRequest(missing, before))
 		},
@@ -150,7 +150,7 @@ func (r *caseRun) prepareNewObject(k rest.Kind, namespace string, create func(na
 		undo:          r.newSender(k.DropRequest(namespace, "new")),
 		otherBody:     func() mutation { return newObject(namespace, "other") },
 		otherResource: func() mutation { return newObject(r.CreateNamespace(nil), "new") },
-		refused: func() (mutation, func()) {
+		rejected: func() (mutation, func()) {
 			r.SendOrSetError(k.CreateRequest(namespace, "existing"))
 			return newObject(namespace, "existing"), r.newSender(k.DropRequest(namespace, "existing"))
 		},
@@ -183,7 +183,7 @@ func (r *caseRun) prepareRemoval(o object, remove func(object) rest.Request, res
 			r.SendOrSetError(o.kind.CreateRequest(o.namespace, "other"))
 			return removal("other")
 		},
-		refused: func() (mutation, func()) {
+		rejected: func() (mutation, func()) {
 			return removal("missing"), r.newSender(o.kind.CreateRequest(o.namespace, "missing"))
 		},
 	}
@@ -220,7 +220,7 @@ func (r *caseRun) prepareRename(k rest.Kind) *preparedRequest {
 			r.SendOrSetError(k.CreateRequest(namespace, "other"))
 			return rename("other", "another")
 		},
-		refused: func() (mutation, func()) {
+		rejected: func() (mutation, func()) {
 			m := rename("missing", "found")
 			m.subject = object{kind: k, namespace: namespace, name: "missing"}
 			return m, r.newSender(k.CreateRequest(namespace, "missing"))

@@ -22,7 +22,7 @@ func preparePlanTableScan(r *caseRun) *preparedRequest {
 		otherResource: func() mutation {
 			return mutation{request: planScanRequest(r.createObject(rest.Tables, table.namespace, "other"), body)}
 		},
-		refused: func() (mutation, func()) {
+		rejected: func() (mutation, func()) {
 			missing := object{kind: rest.Tables, namespace: table.namespace, name: "missing"}
 			return mutation{request: planScanRequest(missing, body), subject: missing}, r.newSender(rest.Tables.CreateRequest(table.namespace, "missing"))
 		},

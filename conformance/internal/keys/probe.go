@@ -204,10 +204,10 @@ func (r *caseRun) runDefinition(d *definition) error {
 
 // testPartialEffect sends an invalid request without a key, and checks that it changes nothing.
 func testPartialEffect(r *caseRun, p *preparedRequest) error {
-	if p.refused == nil {
-		return errNoRefusal
+	if p.rejected == nil {
+		return errNoRejection
 	}
-	m, _ := p.refused()
+	m, _ := p.rejected()
 	before := m.readState()
 	got := r.Send(m.request, rest.SendOptions{})
 	after := m.readState()

@@ -41,10 +41,10 @@ type firstAttempt struct {
 	after catalogState
 
 	// Events set these fields.
-	isUndone     bool
-	isOutdated   bool // the catalog has changed since the response, so a replay may have another body
-	keepsRights  bool // a 403 for the retry is a failure, even if the request also gets it without a key
-	retryOptions rest.SendOptions
+	isUndone        bool
+	isOutdated      bool // the catalog has changed since the response, so a replay may have another body
+	staysAuthorized bool // a 403 for the retry is a failure, even if the request also gets it without a key
+	retryOptions    rest.SendOptions
 }
 
 // prepare creates the objects that the operation needs, and returns the request to test.
@@ -93,8 +93,8 @@ func (r *caseRun) sendFirstAttempt(p *preparedRequest) (*firstAttempt, error) {
 	return f, r.Err
 }
 
-// harmOfRefusal returns the harm of a 4xx for a request that was applied. After a commit, the client deletes its files.
-func (r *caseRun) harmOfRefusal(got rest.Response) runner.Harm {
+// rejectionHarm returns the harm of a 4xx for a request that was applied. After a commit, the client deletes its files.
+func (r *caseRun) rejectionHarm(got rest.Response) runner.Harm {
 	if got.Err != nil {
 		return runner.RefusedRequest // without a response, the client keeps its files
 	}
@@ -166,7 +166,7 @@ func (r *caseRun) sendRetry(f *firstAttempt, label string) (rest.Response, error
 	}
 	plain := compareWithoutKey
 	plain.Via = options.Via
-	if got.Status == http.StatusForbidden && !f.keepsRights && r.Send(f.request, plain).Status == got.Status {
+	if got.Status == http.StatusForbidden && !f.staysAuthorized && r.Send(f.request, plain).Status == got.Status {
 		return got, fmt.Errorf("the principal is no longer allowed to send the request, even without a key: %v", got)
 	}
 	return got, r.checkEquivalent(f, label, got)
@@ -195,7 +195,7 @@ func (r *caseRun) checkEquivalent(f *firstAttempt, label string, got rest.Respon
 	if d := rest.Difference(f.response, got); d != "" && !r.isReload(f.mutation, f.response, got) {
 		harm := runner.WrongDetail
 		if !got.OK() {
-			harm = r.harmOfRefusal(got)
+			harm = r.rejectionHarm(got)
 		}
 		return harm.Failf("%s got a different response than the first attempt: %s", label, d).Because(causeOfDifference(f.response, got)).
 			About(got).Wantf("%s", likeFirst(f.response, got))
@@ -254,11 +254,11 @@ func (r *caseRun) isReloadOf(m mutation, original, reload rest.Response) bool {
 
 // isSubset reports whether two JSON values are equal, apart from members that only whole has.
 func isSubset(name string, part, whole any) bool {
-	members := rest.AsObject(part)
-	if members == nil {
+	fields := rest.AsObject(part)
+	if fields == nil {
 		return part == nil || rest.JSONDifference(name, part, whole) == ""
 	}
-	for name, value := range members {
+	for name, value := range fields {
 		if !isSubset(name, value, rest.AsObject(whole)[name]) {
 			return false
 		}
@@ -331,7 +331,7 @@ func testRetryAfterDisconnect(r *caseRun, p *preparedRequest) error {
 			return r.explainKeyFailure(p.request, got)
 		}
 		if again := r.Send(p.request, rest.WithKey(key)); again.OK() {
-			return r.harmOfRefusal(got).Failf("the first attempt succeeded, but the retry after a disconnect got %v%s", got, r.explainConflict(got)).At(runner.Should).
+			return r.rejectionHarm(got).Failf("the first attempt succeeded, but the retry after a disconnect got %v%s", got, r.explainConflict(got)).At(runner.Should).
 				Wantf("a success")
 		}
 		return runner.Failf("the retry after a disconnect got %v. %s", got, describeChange(before, after)).Wantf("a success")
@@ -392,7 +392,7 @@ func testConcurrent(r *caseRun, p *preparedRequest) error {
 	case failed >= 0 && after.equal(before) && !slices.ContainsFunc(responses, rest.Response.OK):
 		return r.explainKeyFailure(p.request, responses[0])
 	case failed >= 0 && !after.equal(before):
-		return r.harmOfRefusal(responses[failed]).Failf("%s were applied once, but some got %v%s", label, responses[failed], r.explainConflict(responses[failed])).At(runner.Should).
+		return r.rejectionHarm(responses[failed]).Failf("%s were applied once, but some got %v%s", label, responses[failed], r.explainConflict(responses[failed])).At(runner.Should).
 			Wantf("a success")
 	case failed >= 0:
 		return runner.Failf("%s got %s. %s", label, formatResponses(responses), describeChange(before, after)).About(responses[failed]).Wantf("a success")
@@ -414,7 +414,7 @@ func testConcurrent(r *caseRun, p *preparedRequest) error {
 	}
 	for _, call := range r.Calls {
 		if got := call.Response; got.Header.Get("Retry-After") != "" && r.explainConflict(got) != "" {
-			return r.harmOfRefusal(got).Failf("%s were applied once, but some got 409 with Retry-After%s", label, r.explainConflict(got)).At(runner.Should).
+			return r.rejectionHarm(got).Failf("%s were applied once, but some got 409 with Retry-After%s", label, r.explainConflict(got)).At(runner.Should).
 				Because(runner.ConflictInProgress).About(got).Wantf("a success, or 503")
 		}
 	}

@@ -163,8 +163,8 @@ var malformedKeys = []malformedKey{
 
 // testMalformedKeys sends an otherwise valid request with each malformed key.
 func testMalformedKeys(r *caseRun, p *preparedRequest) error {
-	var accepted, refused []string
-	var lastAccepted, lastRefused rest.Response
+	var accepted, rejected []string
+	var lastAccepted, lastRejected rest.Response
 	before := p.readState()
 	for _, m := range malformedKeys {
 		if m.otherVersion && p.state == nil {
@@ -179,8 +179,8 @@ func testMalformedKeys(r *caseRun, p *preparedRequest) error {
 		case got.Status == http.StatusBadRequest:
 			continue
 		case !got.OK() && after.equal(before):
-			lastRefused = got
-			refused = append(refused, m.name)
+			lastRejected = got
+			rejected = append(rejected, m.name)
 			continue
 		}
 		lastAccepted = got
@@ -197,9 +197,9 @@ func testMalformedKeys(r *caseRun, p *preparedRequest) error {
 	case len(accepted) > 0:
 		return runner.Failf("%s", describeMalformed(accepted, strconv.Itoa(lastAccepted.Status))).
 			About(lastAccepted).Wantf("400")
-	case len(refused) > 0:
-		return runner.FailAt(runner.Quality, "%s", describeMalformed(refused, lastRefused.String()+" instead of 400")).
-			About(lastRefused).Wantf("400")
+	case len(rejected) > 0:
+		return runner.FailAt(runner.Quality, "%s", describeMalformed(rejected, lastRejected.String()+" instead of 400")).
+			About(lastRejected).Wantf("400")
 	}
 	_, err := r.sendFirstAttempt(p) // the request succeeds with a valid key
 	return err

@@ -213,7 +213,7 @@ func testReadsIgnoreKeys(r *caseRun) error {
 // testErrorFormat checks the errors for a malformed key and for a reused key.
 func testErrorFormat(r *caseRun, f *firstAttempt) error {
 	other := f.otherBody().request
-	refusals := 0
+	rejections := 0
 	var wrong []string
 	var lastWrong rest.Response
 	for label, key := range map[string]string{"a malformed key": "invalid", "a reused key": f.key} {
@@ -221,7 +221,7 @@ func testErrorFormat(r *caseRun, f *firstAttempt) error {
 		if !got.Refused() {
 			continue // the cases malformed-key and other-body report this
 		}
-		refusals++
+		rejections++
 		if got.Field("error", "type") == "" || got.Field("error", "message") == "" || fmt.Sprint(got.Value("error", "code")) != fmt.Sprint(got.Status) {
 			lastWrong = got
 			wrong = append(wrong, fmt.Sprintf("the error for %s lacks error.type, error.message or an error.code that matches the status: %v", label, got))
@@ -230,7 +230,7 @@ func testErrorFormat(r *caseRun, f *firstAttempt) error {
 	switch {
 	case len(wrong) > 0:
 		return runner.Failf("%s", strings.Join(wrong, "; ")).About(lastWrong)
-	case refusals == 0:
+	case rejections == 0:
 		return runner.Skipf("the server rejects neither malformed nor reused keys")
 	}
 	return nil

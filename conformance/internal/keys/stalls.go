@@ -156,7 +156,7 @@ func (r *caseRun) explainStall(err error) error {
 	case isCompleted:
 		harm := runner.RefusedRequest
 		if got.Refused() {
-			harm = r.harmOfRefusal(got)
+			harm = r.rejectionHarm(got)
 		}
 		return harm.Failf("the first attempt completed, but retries with its key keep getting %v, while new keys are processed", got).
 			Because(runner.StuckKey).Wantf("the outcome of the first attempt")

@@ -13,12 +13,12 @@ type subject interface {
 	dropRequest() rest.Request
 }
 
-// rivalProperty is a property that only another client sets.
-const rivalProperty = rest.CounterProperty
+// otherClientProperty is a property that only another client sets.
+const otherClientProperty = rest.CounterProperty
 
-// rivalProperties returns the properties that another client sets. A second execution of an update changes one of them.
-func rivalProperties(value string) map[string]string {
-	return map[string]string{"conform.step": "rival", rivalProperty: value}
+// otherClientProperties returns the properties that another client sets. A second execution of an update changes one of them.
+func otherClientProperties(value string) map[string]string {
+	return map[string]string{"conform.step": "rival", otherClientProperty: value}
 }
 
 // namespaceName is a namespace as a subject.

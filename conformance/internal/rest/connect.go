@@ -60,8 +60,8 @@ func Connect(ctx context.Context, target Target, o Limits) (*Client, error) {
 	}
 }
 
-// repeatHarmless calls send again for some seconds while the server is busy, and after a lost response.
-func (s *Client) repeatHarmless(ctx context.Context, send func(via *Client) Response) Response {
+// sendWithRetries calls send again for some seconds while the server is busy, and after a lost response.
+func (s *Client) sendWithRetries(ctx context.Context, send func(via *Client) Response) Response {
 	for n := 0; ; n++ {
 		got := send(s)
 		if got.IsLost() {
@@ -75,7 +75,7 @@ func (s *Client) repeatHarmless(ctx context.Context, send func(via *Client) Resp
 }
 
 func (s *Client) read(ctx context.Context, r Request) Response {
-	return s.repeatHarmless(ctx, func(via *Client) Response { return via.Send(ctx, r, SendOptions{}) })
+	return s.sendWithRetries(ctx, func(via *Client) Response { return via.Send(ctx, r, SendOptions{}) })
 }
 
 func (s *Client) connectOnce(ctx context.Context) error {

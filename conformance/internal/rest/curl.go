@@ -29,8 +29,8 @@ const (
 // CounterProperty numbers the requests with ManyKeysNote from 0, if they set it.
 const CounterProperty = "conform.rival"
 
-// chosenValues are response fields that differ in each run and that later requests contain.
-var chosenValues = [][]string{{"metadata-location"}, {"metadata", "location"}, {"metadata", "table-uuid"}, {"metadata", "view-uuid"}, {"plan-id"}}
+// serverAssignedFields are response fields that differ in each run and that later requests contain.
+var serverAssignedFields = [][]string{{"metadata-location"}, {"metadata", "location"}, {"metadata", "table-uuid"}, {"metadata", "view-uuid"}, {"plan-id"}}
 
 // Commands returns lines for a POSIX shell that repeat the calls with curl. They take credentials from variables such as
 // TOKEN. If a request contains a value that the server has chosen, jq reads it from the earlier response.
@@ -42,7 +42,7 @@ func Commands(calls []Call, wrong Mark) []string {
 		lines[i] = c.curl(shell)
 	}
 	linkETags(calls, lines)
-	for _, path := range chosenValues {
+	for _, path := range serverAssignedFields {
 		linkValues(calls, lines, path)
 	}
 	commands := shell.definitions

@@ -32,7 +32,7 @@ func Exchanges(calls []Call, finding string) []Exchange {
 		body := c.Response.Body
 		if value := deleteSecrets(DecodeJSON(body)); value != nil {
 			if body = EncodeJSON(value); len(body) > size {
-				if named := namedParts(value, words, size/2); named != nil {
+				if named := pruneToNamed(value, words, size/2); named != nil {
 					body = EncodeJSON(named)
 				}
 			}
@@ -42,15 +42,15 @@ func Exchanges(calls []Call, finding string) []Exchange {
 	return exchanges
 }
 
-// namedParts returns a JSON value with only the members and elements that the words name, or nil if they name none.
+// pruneToNamed returns a JSON value with only the members and elements that the words name, or nil if they name none.
 // A named member is complete if it has at most size bytes. An ellipsis marks each omission.
-func namedParts(value any, words []string, size int) any {
+func pruneToNamed(value any, words []string, size int) any {
 	part := func(name string, child any) any {
 		isNamed := slices.Contains(words, name)
 		if isNamed && len(EncodeJSON(child)) <= size {
 			return json.RawMessage(EncodeJSON(child))
 		}
-		if named := namedParts(child, words, size); named != nil || !isNamed {
+		if named := pruneToNamed(child, words, size); named != nil || !isNamed {
 			return named
 		}
 		return child

@@ -36,7 +36,7 @@ func (s *Client) WithNewConnections() *Client {
 
 // Resend repeats a request whose response was lost, each time on a new connection. isSteady is true if all
 // these responses are lost too, while the server responds to other requests. The request is then the cause.
-func (s *Client) Resend(ctx context.Context, r Request, o SendOptions) (got Response, isSteady bool) {
+func (s *Client) Resend(ctx context.Context, r Request, o SendOptions) (got Response, isPersistent bool) {
 	fresh := s.WithNewConnections()
 	for sends := 2; ; sends++ {
 		// After an interrupt, the running request must end before the clean-up removes its effect.

@@ -15,16 +15,16 @@ const (
 	minCredential = 10
 )
 
-// stringMember matches a JSON member with a string, without the closing quote, because a body may be incomplete.
-var stringMember = regexp.MustCompile(`("([^"\\]+)"\s*:\s*")(?:[^"\\]|\\.)+`)
+// stringField matches a JSON member with a string, without the closing quote, because a body may be incomplete.
+var stringField = regexp.MustCompile(`("([^"\\]+)"\s*:\s*")(?:[^"\\]|\\.)+`)
 
 // MaskSettings hides the values of JSON members such as s3.secret-access-key, at any depth. The JSON may be invalid.
 func MaskSettings(text string) string {
-	return stringMember.ReplaceAllStringFunc(text, func(member string) string {
-		if parts := stringMember.FindStringSubmatch(member); parts[2] != "next-page-token" && secretname.Matches(parts[2]) {
+	return stringField.ReplaceAllStringFunc(text, func(field string) string {
+		if parts := stringField.FindStringSubmatch(field); parts[2] != "next-page-token" && secretname.Matches(parts[2]) {
 			return parts[1] + mask
 		}
-		return member
+		return field
 	})
 }
 

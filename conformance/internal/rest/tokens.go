@@ -128,7 +128,7 @@ func (t Target) HasSecondPrincipal() bool { return t.SecondToken != "" || t.Seco
 
 // requestToken exchanges OAuth credentials for a token. The lifetime is 0 if the server does not state it.
 func (s *Client) requestToken(ctx context.Context, o *OAuth) (token string, lifetime time.Duration, err error) {
-	got := s.repeatHarmless(ctx, func(via *Client) Response { return via.sendTokenRequest(ctx, o) })
+	got := s.sendWithRetries(ctx, func(via *Client) Response { return via.sendTokenRequest(ctx, o) })
 	body, _ := DecodeJSON(got.Body).(map[string]any)
 	text := fmt.Sprintf("the response is %d %s", got.Status, http.StatusText(got.Status))
 	if body["error"] != nil { // a string, or an object in Iceberg's format

@@ -18,11 +18,11 @@ import (
 )
 
 const (
-	cleanUpTimeout = 30 * time.Second // without progress
-	maxPages       = 1000
-	manyObjects    = 16
-	cleanUps       = 6 // attempts
-	busyDrops      = 3 // retries of a drop after a 503, which Send does not repeat
+	cleanUpTimeout     = 30 * time.Second // without progress
+	maxPages           = 1000
+	manyObjects        = 16
+	maxCleanupAttempts = 6 // attempts
+	maxDropRetries     = 3 // retries of a drop after a 503, which Send does not repeat
 )
 
 // unsupported contains the statuses with which a server refuses an operation for any input.
@@ -48,7 +48,7 @@ func (r *Session) removeCreatedObjects() (leftovers []string) {
 		return []string{names + ": the server is unreachable"}
 	}
 	// The clean-up takes one turn for each object. Its time limit runs only during a turn, and not while it waits for other sessions.
-	done := r.Options.schedule.takeTurn(true)
+	done := r.Options.schedule.acquireSlot(true)
 	defer func() { done() }()
 	var turn sync.Mutex
 	ctx, cancel := context.WithCancelCause(context.WithoutCancel(r.Ctx))
@@ -62,7 +62,7 @@ func (r *Session) removeCreatedObjects() (leftovers []string) {
 			defer turn.Unlock()
 			timeout.Stop()
 			done()
-			done = r.Options.schedule.takeTurn(true)
+			done = r.Options.schedule.acquireSlot(true)
 			timeout.Reset(cleanUpTimeout)
 		}
 	}
@@ -70,13 +70,13 @@ func (r *Session) removeCreatedObjects() (leftovers []string) {
 		_ = wait.For(ctx, time.Second) // the server may still execute the request
 	}
 	c := &Session{Ctx: ctx, Client: r.Client, Options: r.Options, OnResponse: extendTimeout, name: r.name, namespaces: r.namespaces}
-	c.hasTurn = true
+	c.holdsSlot = true
 	c.MayRepeatAll = true
 	c.hasNoViews = r.hasNoViews && r.Nodes == nil
 	leftovers = c.removeNamespaces(r.namespaces)
 	for _, node := range r.Nodes {
 		if node != r.Client {
-			other := &Session{Ctx: ctx, Client: node, Options: r.Options, OnResponse: extendTimeout, name: r.name, hasTurn: true, MayRepeatAll: true}
+			other := &Session{Ctx: ctx, Client: node, Options: r.Options, OnResponse: extendTimeout, name: r.name, holdsSlot: true, MayRepeatAll: true}
 			leftovers = append(leftovers, other.removeNamespaces(other.existing(r.namespaces))...)
 		}
 	}
@@ -96,15 +96,15 @@ func (r *Session) removeDroppedFiles(c *Session) (leftovers []string) {
 	}
 	namespace := c.NewNamespaceName()
 	c.Send(rest.CreateNamespaceRequest(namespace, nil), rest.SendOptions{})
-	refused := 0
+	rejected := 0
 	for i, id := range slices.Sorted(maps.Keys(r.metadataFiles)) {
 		got := c.Send(rest.RegisterRequest(rest.Tables, namespace, fmt.Sprintf("dropped%d", i), r.metadataFiles[id]), rest.SendOptions{})
 		if got.Err != nil || got.IsThrottled() || slices.Contains(unsupported, got.Status) {
-			refused++
+			rejected++
 		}
 	}
 	// The files of purged tables are gone, and a server may refuse each of them with any status.
-	if refused > 0 && refused == len(r.metadataFiles) {
+	if rejected > 0 && rejected == len(r.metadataFiles) {
 		leftovers = []string{"files of dropped tables, because the server rejected registering them for a purge"}
 	}
 	return append(leftovers, c.removeNamespaces([]string{namespace})...)
@@ -120,7 +120,7 @@ func (r *Session) existing(namespaces []string) []string {
 // removeNamespaces removes namespaces with their content. If the server refuses this, it repeats the
 // requests several times: the server may still execute a request of the case.
 func (r *Session) removeNamespaces(namespaces []string) (leftovers []string) {
-	for n := range cleanUps {
+	for n := range maxCleanupAttempts {
 		leftovers = nil
 		for _, level := range byDepth(namespaces) {
 			leftovers = append(leftovers, r.removeEach(level, r.removeNamespace)...)
@@ -128,7 +128,7 @@ func (r *Session) removeNamespaces(namespaces []string) (leftovers []string) {
 		if len(leftovers) == 0 || r.RequireAdvertised("dropNamespace", "listTables", "dropTable") != nil || wait.For(r.Ctx, rest.MinPause<<n) != nil {
 			break
 		}
-		r.removesInTurn = true
+		r.removesSerially = true
 		r.hasNoViews = false // a faulty server may have one nevertheless
 	}
 	return append(leftovers, r.orphans...)
@@ -150,7 +150,7 @@ func byDepth(namespaces []string) (groups [][]string) {
 // removeEach calls remove for each name, and returns all leftovers. Only the objects of a long list are removed at the
 // same time, because the few objects of other cases can share files.
 func (r *Session) removeEach(names []string, remove func(name string) []string) []string {
-	if r.removesInTurn || len(names) < manyObjects {
+	if r.removesSerially || len(names) < manyObjects {
 		return slices.Concat(rest.Map(names, remove)...)
 	}
 	leftovers := make([][]string, len(names))
@@ -168,7 +168,7 @@ func (r *Session) removeNamespace(namespace string) (leftovers []string) {
 	remove := func(path, query string) rest.Response {
 		q := rest.Request{Method: http.MethodDelete, Path: path, Query: query}
 		got := r.Send(q, rest.SendOptions{})
-		for n := 0; n < busyDrops && got.Err == nil && got.IsThrottled() && wait.For(r.Ctx, rest.MinPause<<n) == nil; n++ {
+		for n := 0; n < maxDropRetries && got.Err == nil && got.IsThrottled() && wait.For(r.Ctx, rest.MinPause<<n) == nil; n++ {
 			got = r.Send(q, rest.SendOptions{})
 		}
 		if got.Status == http.StatusNotFound {

@@ -51,7 +51,7 @@ func (o *Outcome) At(level Level) *Outcome {
 // ServerErrorf returns the outcome of a valid request that gets 500. It has the level Should in each case.
 func ServerErrorf(format string, args ...any) *Outcome {
 	o := RefusedRequest.Failf(format, args...).At(Should)
-	o.isFirm = true
+	o.overridesQuality = true
 	return o
 }
 

@@ -34,11 +34,11 @@ func (r *Session) sendAndRecover(q rest.Request, o rest.SendOptions) rest.Respon
 		r.noteLoss(q, first)
 		return first
 	}
-	got, isSteady := o.Via.Resend(r.Ctx, q, o)
+	got, isPersistent := o.Via.Resend(r.Ctx, q, o)
 	// The repetition of a first attempt or of a concurrent duplicate is a plain retry, so it tests something else.
 	isEquivalent := isHarmless || isRetry && !o.IsConcurrent()
 	isRecovered := isEquivalent && !got.IsLost()
-	if !isRecovered && !isSteady {
+	if !isRecovered && !isPersistent {
 		r.noteLoss(q, first)
 	}
 	return got

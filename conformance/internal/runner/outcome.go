@@ -33,15 +33,15 @@ const (
 
 // Outcome is an error that ends a case with a status.
 type Outcome struct {
-	Status   Status
-	level    Level // replaces the level of the case; optional
-	isFirm   bool  // the level also replaces Quality
-	finding  string
-	facts    Facts
-	harm     Harm
-	symptoms []string
-	mark     rest.Mark
-	cause    Cause
+	Status           Status
+	level            Level // replaces the level of the case; optional
+	overridesQuality bool  // the level also replaces Quality
+	finding          string
+	facts            Facts
+	harm             Harm
+	symptoms         []string
+	mark             rest.Mark
+	cause            Cause
 }
 
 func (o *Outcome) Error() string { return o.finding }
@@ -107,7 +107,7 @@ func NewResult(level Level, err error) Result {
 		r.mark = o.mark
 		r.Facts = o.facts
 		r.Cause = o.cause
-		if o.level != "" && (level != Quality || o.isFirm) {
+		if o.level != "" && (level != Quality || o.overridesQuality) {
 			r.Level = o.level
 		}
 	}

@@ -32,20 +32,20 @@ type pace struct {
 	timeout         time.Duration // of a request
 	roundTrip       time.Duration // of the request for the configuration
 
-	mu          sync.Mutex
-	limit       int
-	keepsAlive  bool            // a request has reused a connection
-	quickest    time.Duration   // the shortest time of a response in a case
-	window      []time.Duration // the times of the responses since the last adjustment
-	goodWindows int
-	lastFall    time.Time
+	mu           sync.Mutex
+	limit        int
+	keepsAlive   bool            // a request has reused a connection
+	minLatency   time.Duration   // the shortest time of a response in a case
+	window       []time.Duration // the times of the responses since the last adjustment
+	goodWindows  int
+	lastDecrease time.Time
 	// lastOverload is the last time at which the server has throttled more than NearParallel cases.
 	lastOverload time.Time
 }
 
 // newPace returns a pace with a fixed number of cases, or one that adapts if parallel is 0.
 func newPace(parallel int, roundTrip, timeout time.Duration) *pace {
-	p := &pace{isFixed: parallel > 0, roundTrip: roundTrip, quickest: math.MaxInt64, timeout: timeout}
+	p := &pace{isFixed: parallel > 0, roundTrip: roundTrip, minLatency: math.MaxInt64, timeout: timeout}
 	if p.isFixed {
 		p.cases.resize(parallel)
 		p.requests.resize(math.MaxInt)
@@ -66,12 +66,12 @@ func (p *pace) setLimit(limit int) {
 func (p *pace) noteThrottling(sent time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.isFixed || sent.Before(p.lastFall) {
+	if p.isFixed || sent.Before(p.lastDecrease) {
 		return
 	}
-	p.lastFall = time.Now()
+	p.lastDecrease = time.Now()
 	if p.limit > NearParallel {
-		p.lastOverload = p.lastFall
+		p.lastOverload = p.lastDecrease
 	}
 	p.goodWindows = 0
 	p.setLimit(max(1, p.limit/2))
@@ -91,11 +91,11 @@ func (p *pace) noteResponse(took time.Duration, isReused bool) {
 	if isReused {
 		p.keepsAlive = true
 	}
-	p.quickest = min(p.quickest, took)
+	p.minLatency = min(p.minLatency, took)
 	p.window = append(p.window, took)
 	if len(p.window) >= max(p.limit, minWindow) {
-		distance := min(p.roundTrip, p.quickest)
-		ceiling := max(NearParallel, min(MaxParallel, int(distance/roundTripPerCase)))
+		latency := min(p.roundTrip, p.minLatency)
+		ceiling := max(NearParallel, min(MaxParallel, int(latency/roundTripPerCase)))
 		p.setLimit(min(ceiling, p.nextLimit()))
 	}
 }
@@ -107,11 +107,11 @@ func (p *pace) nextLimit() int {
 	switch {
 	case p.limit < NearParallel:
 		return p.limit + 1
-	case quick > 2*p.quickest, slowest > p.timeout/4:
+	case quick > 2*p.minLatency, slowest > p.timeout/4:
 		return max(NearParallel, p.limit*3/4)
-	case quick > p.quickest*3/2:
+	case quick > p.minLatency*3/2:
 		return p.limit
-	case p.lastFall.IsZero():
+	case p.lastDecrease.IsZero():
 		return p.limit * 3 / 2
 	}
 	p.goodWindows++

@@ -128,16 +128,16 @@ func (r *Session) Each(n int, f func(i int)) {
 	running.Wait()
 }
 
-// waitForTurn waits until the run may send a further request. The requests of a race must overlap, so they do not wait.
-func (r *Session) waitForTurn(o rest.SendOptions) (done func()) {
-	if r.hasTurn || o.IsConcurrent() {
+// waitForSlot waits until the run may send a further request. The requests of a race must overlap, so they do not wait.
+func (r *Session) waitForSlot(o rest.SendOptions) (done func()) {
+	if r.holdsSlot || o.IsConcurrent() {
 		return func() {}
 	}
-	return r.Options.schedule.takeTurn(r.isUrgent)
+	return r.Options.schedule.acquireSlot(r.isUrgent)
 }
 
-// takeTurn waits for a free slot for requests. A nil schedule has no limit.
-func (s *schedule) takeTurn(isUrgent bool) (done func()) {
+// acquireSlot waits for a free slot for requests. A nil schedule has no limit.
+func (s *schedule) acquireSlot(isUrgent bool) (done func()) {
 	if s == nil {
 		return func() {}
 	}

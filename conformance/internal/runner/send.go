@@ -32,7 +32,7 @@ func (r *Session) Send(q rest.Request, o rest.SendOptions) rest.Response {
 
 // SendWithin is Send with a different retry timeout, which may change while the request is waiting.
 func (r *Session) SendWithin(q rest.Request, o rest.SendOptions, timeout func() time.Duration) rest.Response {
-	done := r.waitForTurn(o)
+	done := r.waitForSlot(o)
 	defer done()
 	started, mayBeApplied := time.Now(), false
 	repeatable := q.IsRead() || o.Keys != nil

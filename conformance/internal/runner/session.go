@@ -34,11 +34,11 @@ type Session struct {
 	restarts              int  // the number of earlier runs of the case that have lost a response
 	avoidsIdleConnections bool // each mutation gets a new connection
 
-	name          string // the beginning of the names of its namespaces
-	isUrgent      bool   // its requests have a deadline, so they precede those of other sessions
-	hasTurn       bool   // its requests do not wait for those of other sessions
-	removesInTurn bool   // a clean-up has failed, perhaps because of its concurrent requests
-	sentKeys      sync.Map
+	name            string // the beginning of the names of its namespaces
+	isUrgent        bool   // its requests have a deadline, so they precede those of other sessions
+	holdsSlot       bool   // its requests do not wait for those of other sessions
+	removesSerially bool   // a clean-up has failed, perhaps because of its concurrent requests
+	sentKeys        sync.Map
 
 	mu sync.Mutex // because Send is called concurrently
 	// Calls are the last requests, for the report. Use them only while no request is running.

@@ -18,7 +18,7 @@ var commitCases = []string{"updateTable", "server/quick-retry", "server/many-com
 var eventFaults = []Fault{
 	{
 		Name: "does not store a commit that changes nothing", Fails: []string{"no-change"}, Operations: commitCases,
-		install: addMiddleware(forgetIdleCommits),
+		install: addMiddleware(forgetNoOpCommits),
 	},
 	{
 		Name: "does not store the refusal of a namespace with tables", Fails: []string{"other-refusal"}, Operations: []string{"dropNamespace"},
@@ -156,8 +156,8 @@ func (g *guard) forgetCommits(path string, keep int) {
 	}
 }
 
-// forgetIdleCommits deletes the record of a commit that removes a property which the table does not have.
-func forgetIdleCommits(g *guard, w http.ResponseWriter, r *http.Request) {
+// forgetNoOpCommits deletes the record of a commit that removes a property which the table does not have.
+func forgetNoOpCommits(g *guard, w http.ResponseWriter, r *http.Request) {
 	q := readRequest(r)
 	if !strings.Contains(q.body, "remove-properties") {
 		g.ServeHTTP(w, r)

@@ -443,12 +443,12 @@ var Faults = slices.Concat(otherFaults, eventFaults, clientFaults, []Fault{
 		Name:       "checks a commit with a young key before it looks for the record",
 		Fails:      []string{"quick-retry"},
 		Operations: []string{conformance.ServerWide},
-		install:    refuseRepeatedAppend(func(age time.Duration) bool { return age >= 0 }),
+		install:    rejectRepeatedAppend(func(age time.Duration) bool { return age >= 0 }),
 	},
 	{
 		Name:       "takes a key from the future for a new key",
 		Fails:      []string{"clock-ahead"},
 		Operations: []string{conformance.ServerWide},
-		install:    refuseRepeatedAppend(func(age time.Duration) bool { return age < 0 }),
+		install:    rejectRepeatedAppend(func(age time.Duration) bool { return age < 0 }),
 	},
 })

@@ -49,16 +49,16 @@ func respondWhileRunning(a *response) func(*guard) http.Handler {
 }
 
 func store401(g *guard) http.Handler {
-	var refused sync.Map
+	var rejected sync.Map
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		key := r.Header.Get("Idempotency-Key")
-		if a, found := refused.Load(key); found && isMutation(r) {
+		if a, found := rejected.Load(key); found && isMutation(r) {
 			a.(*response).send(w)
 			return
 		}
 		a := serve(g, r)
 		if a.status == http.StatusUnauthorized && key != "" {
-			refused.Store(key, a)
+			rejected.Store(key, a)
 		}
 		a.send(w)
 	})
@@ -156,9 +156,9 @@ func isUnderTest(r *http.Request) bool {
 		strings.HasSuffix(r.URL.Path, "/tables") && strings.Contains(readRequest(r).body, `"name":"new"`)
 }
 
-// refuseRepeatedAppend returns an install function. The server responds with 409 to the retry of an append if
+// rejectRepeatedAppend returns an install function. The server responds with 409 to the retry of an append if
 // looksNew is true for the age of its key.
-func refuseRepeatedAppend(looksNew func(age time.Duration) bool) func(*guard) http.Handler {
+func rejectRepeatedAppend(looksNew func(age time.Duration) bool) func(*guard) http.Handler {
 	var seen sync.Map
 	return addMiddleware(func(g *guard, w http.ResponseWriter, r *http.Request) {
 		key, err := uuid.Parse(r.Header.Get("Idempotency-Key"))

@@ -78,12 +78,12 @@ var otherFaults = []Fault{
 	{
 		Name: "allows tables only below a namespace", Golden: "parent-namespace", Parent: "main.tables", QualityOnly: true,
 		Operations: []string{"createNamespace", "createTable", "renameTable", "replaceView"},
-		install:    refuseTablesAtTop,
+		install:    rejectTablesOutsideParent,
 	},
 	{
 		Name: "allows tables only below a namespace, which the run does not know", Golden: "no-parent-namespace",
 		Inconclusive: true, QualityOnly: true, Operations: []string{"createNamespace", "updateTable"},
-		install: refuseTablesAtTop,
+		install: rejectTablesOutsideParent,
 	},
 	{
 		Name: "returns lists in random order", Golden: "random-order", QualityOnly: true,
@@ -167,8 +167,8 @@ func changeBody(catalog http.Handler, suffix string, change func(body map[string
 	})
 }
 
-// refuseTablesAtTop refuses tables and views outside of the namespace main.tables.
-func refuseTablesAtTop(g *guard) http.Handler {
+// rejectTablesOutsideParent refuses tables and views outside of the namespace main.tables.
+func rejectTablesOutsideParent(g *guard) http.Handler {
 	for _, levels := range []string{`["main"]`, `["main","tables"]`} {
 		body := strings.NewReader(`{"namespace":` + levels + `}`)
 		r, _ := http.NewRequest(http.MethodPost, "/v1/namespaces", body) // the URL is valid
