@@ -66,7 +66,7 @@ func ReadBaseline(r io.Reader) (Baseline, error) {
 				n, lines.Text())
 		}
 		if !exists[fields[1]] && Status(fields[0]) == Pass {
-			continue // another release has written the file
+			continue // the file may come from another release
 		}
 		if !exists[fields[1]] {
 			return nil, fmt.Errorf("line %d: unknown case %q", n, fields[1])
@@ -86,7 +86,8 @@ func isBaselineEntry(fields []string) bool {
 	return len(fields) >= 4 && Status(fields[0]) == Fail && runner.Level(fields[2]).Rank() > 0 && runner.Harm(fields[3]).Rank() > 0
 }
 
-// isCoverageSymptom reports whether a symptom says how much a case has checked.
+// isCoverageSymptom reports whether a symptom records how much of a case was tested, as opposed to
+// how it failed.
 func isCoverageSymptom(symptom string) bool {
 	return symptom == runner.Complete || strings.HasPrefix(symptom, runner.Untested)
 }
@@ -114,7 +115,8 @@ func (b Baseline) Update(r *Report) {
 		if isRace(result.Case) && b.keepsRace(result) {
 			continue
 		}
-		// A selection gives a case that judges the whole run only some of its failures.
+		// When only some cases are selected, a case that evaluates the whole run sees only some of
+		// its failures.
 		isPartial := isRace(result.Case) || result.Status == Fail && len(r.Only) > 0 && catalog.JudgesWholeRun(result.Case)
 		if !isPartial || b[name] != Fail {
 			b.remove(name)
@@ -131,7 +133,8 @@ func (b Baseline) Update(r *Report) {
 	}
 }
 
-// keepsRace reports whether the entries of a race describe a problem that is at least as bad as the result.
+// keepsRace reports whether the baseline already lists a problem for a race case that is at least
+// as severe as r.
 func (b Baseline) keepsRace(r Result) bool {
 	if r.Status == Fail {
 		return b[r.name()] == Fail && b.covers(r)
@@ -139,10 +142,11 @@ func (b Baseline) keepsRace(r Result) bool {
 	return b[r.name()] == Fail || b[r.name()] == Inconclusive
 }
 
-// covers reports whether the entries of a failed case accept this failure.
+// covers reports whether the baseline's entries for a failed case accept the failure r.
 func (b Baseline) covers(r Result) bool {
 	failures := b.failures(r.name())
-	// Each update can add a line to a race, and one run can fail in the ways of several lines.
+	// Each update can add a line for a race case, and a single run can show the failure modes of
+	// several lines, so match against their union.
 	allFailureModes := slices.Concat(b.details(r.name())...)
 	for i, f := range failures {
 		if listsFailures(f.symptoms) {
@@ -152,12 +156,13 @@ func (b Baseline) covers(r Result) bool {
 	return failures == nil || slices.ContainsFunc(failures, func(f knownFailure) bool { return f.covers(r) })
 }
 
-// hasJudged reports whether a result describes the server, and not the circumstances of the run.
+// hasJudged reports whether a result says something about the server. Other results may only
+// reflect an incomplete run or a transient condition.
 func (r *Report) hasJudged(result Result) bool {
 	return result.hasRun() || !r.Interrupted && r.Unreachable == "" && !slices.Contains(result.Symptoms, runner.Transient)
 }
 
-// Write writes the baseline as a file, with the problems first.
+// Write writes the baseline in its file format, with problems first.
 func (b Baseline) Write(w io.Writer) error {
 	var lines []string
 	for key, status := range b {
@@ -170,14 +175,14 @@ func (b Baseline) Write(w io.Writer) error {
 	return err
 }
 
-// knownFailure describes how a case has failed.
+// knownFailure is a failure that the baseline accepts.
 type knownFailure struct {
 	level    runner.Level
 	harm     runner.Harm
 	symptoms []string
 }
 
-// details returns the words after the name in each further key of a case.
+// details returns the words that follow the case name in each of the case's additional keys.
 func (b Baseline) details(name string) (all [][]string) {
 	for key := range b {
 		if text, found := strings.CutPrefix(key, name); found && strings.HasPrefix(text, " ") {
@@ -196,8 +201,8 @@ func (b Baseline) failures(name string) (all []knownFailure) {
 	return all
 }
 
-// lostParts returns the parts of a case that the baseline has tested, but the result has not. The baselines of earlier
-// releases do not name these parts.
+// lostParts returns the parts of a case that were tested in the baseline but not in r. It returns
+// nil for older baselines, which have no "complete" or "untested:" symptoms.
 func (b Baseline) lostParts(r Result) (parts []string) {
 	known := slices.Concat(b.details(r.name())...)
 	for _, symptom := range r.Symptoms {
@@ -208,7 +213,7 @@ func (b Baseline) lostParts(r Result) (parts []string) {
 	return parts
 }
 
-// covers reports whether a result has only the symptoms of this failure, and is no worse.
+// covers reports whether r is no more severe than f and has no new symptoms.
 func (f knownFailure) covers(r Result) bool {
 	level, harm := runner.Level(r.Level).Rank()-f.level.Rank(), runner.Harm(r.Harm).Rank()-f.harm.Rank()
 	isNew := func(symptom string) bool {
@@ -220,13 +225,14 @@ func (f knownFailure) covers(r Result) bool {
 		return false
 	}
 	if listsFailures(f.symptoms) || !listsFailures(r.Symptoms) {
-		// Without a symptom, only the harm identifies a failure.
+		// Without symptoms, the harm is all that identifies a failure.
 		hasSymptom := slices.ContainsFunc(r.Symptoms, func(symptom string) bool { return !isCoverageSymptom(symptom) })
 		isIdentified := hasSymptom || harm == 0
 		return isIdentified && !slices.ContainsFunc(r.Symptoms, isNew)
 	}
-	// Releases up to 0.6 wrote only the worst failure of a race, so their line also stands for the milder ones.
-	// But a form with a steady fault fails in each run, so the line would name that form.
+	// Releases up to 0.6 recorded only the worst failure of a race, so their lines also accept
+	// milder ones. The exception is a form that fails deterministically: it fails in every run, so
+	// the line would have named it.
 	if slices.ContainsFunc(keys.SteadyForms(r.Symptoms), isNew) {
 		return false
 	}
@@ -236,21 +242,21 @@ func (f knownFailure) covers(r Result) bool {
 
 func isFailure(symptom string) bool { return strings.HasPrefix(symptom, runner.Failure) }
 
-// listsFailures reports whether symptoms name the ways in which a race has failed.
+// listsFailures reports whether symptoms include the "failure:" entries of a race case.
 func listsFailures(symptoms []string) bool { return slices.ContainsFunc(symptoms, isFailure) }
 
-// listsFailuresOf reports whether the entries of a case name the ways in which its race has failed.
+// listsFailuresOf reports whether the baseline has "failure:" entries for the named case.
 func (b Baseline) listsFailuresOf(name string) bool {
 	return slices.ContainsFunc(b.details(name), listsFailures)
 }
 
-// remove deletes all entries of a case.
 func (b Baseline) remove(name string) {
 	maps.DeleteFunc(b, func(key string, _ Status) bool { return key == name || strings.HasPrefix(key, name+" ") })
 }
 
-// matchesLegacySymptom reports whether an earlier release could have written the known symptom for this one. It named only the list
-// for a wrong element, and the first member for a missing object.
+// matchesLegacySymptom reports whether known is how an older baseline could have recorded symptom.
+// Pointers without the runner.At prefix name only the list for an incorrect element, and the first
+// field for a missing object.
 func matchesLegacySymptom(known, symptom string, isMissing bool) bool {
 	known = runner.At + strings.Replace(known, "snapshots-is-but-the", "/snapshots", 1) + "/"
 	return strings.HasPrefix(symptom+"/", known) || strings.HasPrefix(known, symptom+"/") && isMissing
@@ -268,9 +274,10 @@ func (b Baseline) Apply(r *Report) {
 		return
 	}
 	r.HasBaseline, r.Unchecked = true, nil
-	// A file without passed cases lists only the problems, so a missing case need not be new.
+	// A baseline with no passing cases lists only problems, so an unlisted case isn't necessarily
+	// new.
 	listsAllCases := slices.Contains(slices.Collect(maps.Values(b)), Pass)
-	// The cases that a new failure blocks are no further findings.
+	// Cases that are blocked by a new failure aren't reported as additional findings.
 	hasNewFailure := slices.ContainsFunc(r.Results, func(result Result) bool { return result.Status == Fail && b.judge(result).FailsRun() })
 	for i, result := range r.Results {
 		switch known := b[result.name()]; {
@@ -292,7 +299,8 @@ func (b Baseline) Apply(r *Report) {
 	}
 }
 
-// newCaseNote ends the finding of a failed case that the baseline's release did not have, or did not run.
+// newCaseNote is appended to the finding of a failed case that didn't exist or didn't run when the
+// baseline was written.
 const newCaseNote = " (this case is not in the baseline)"
 
 // judge returns the result with Known and LostFeature set.
@@ -307,7 +315,8 @@ func (b Baseline) judge(result Result) Result {
 		result.markLostFeature()
 	case !result.counts():
 	case result.Status == Inconclusive:
-		// A server that has sent a wrong status may now close the connection.
+		// A server that returned a wrong status in the baseline may now close the connection
+		// instead.
 		isVagueRace := runner.DependsOnTiming(result.Case) && !b.listsFailuresOf(result.name())
 		result.Known = b.failures(result.name()) == nil || isVagueRace
 	case result.Status == known:
@@ -318,7 +327,8 @@ func (b Baseline) judge(result Result) Result {
 	return result
 }
 
-// markLostFeature marks a case that has passed in the baseline, if its new result alone would not fail the run.
+// markLostFeature flags a case that passed in the baseline but is now skipped, or fails at a level
+// that wouldn't otherwise fail the run.
 func (r *Result) markLostFeature() {
 	isStable := !runner.DependsOnTiming(r.Case) && !catalog.JudgesWholeRun(r.Case)
 	if r.Status == Skipped || r.Status == Fail && !r.counts() && isStable {

@@ -64,7 +64,7 @@ func WriteCatalogCases(w io.Writer) error {
 	return render.WriteCases(w, describe(catalog.Cases()), catalog.Untested)
 }
 
-// minCasesPerCause is the number of cases that make their common finding a root cause.
+// minCasesPerCause is how many cases must share a finding for it to count as a root cause.
 const minCasesPerCause = 3
 
 // wasDeniedCreation reports whether the server rejected an object that the case needed, possibly
@@ -74,7 +74,7 @@ func (r Result) wasDeniedCreation() bool {
 	return isRejected && strings.HasPrefix(r.Prerequisite, "create")
 }
 
-// catalogCauses returns the symptoms that several cases have in common.
+// catalogCauses describes the findings that several cases have in common.
 func (r *Report) catalogCauses() (causes []string) {
 	for _, group := range r.content().Findings() {
 		if first := group[0]; first.Blocks() && len(group) >= minCasesPerCause {

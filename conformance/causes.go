@@ -20,9 +20,10 @@ func (r *Report) mergeClockCause() {
 	}
 }
 
-// mergeScanCauses attributes the failures of a scan operation to one cause if it ignores keys. A
-// scan changes nothing, so the cases can't see its second execution. It gives itself away by a bug
-// that no mutation has: accepting malformed keys or, if mutations ignore keys too, any other.
+// mergeScanCauses attributes all failures of a scan operation to a single cause if the operation
+// ignores keys. A scan changes nothing, so the cases can't observe a second execution. Instead, the
+// evidence is a bug that no mutation shares: accepting malformed keys or, if mutations ignore keys
+// too, any bug at all.
 func (r *Report) mergeScanCauses() {
 	isScan := func(result Result) bool { return slices.Contains(scanOperations, result.Operation) }
 	mutationCauses := map[runner.Cause]bool{}

@@ -12,12 +12,12 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// tally records for each name whether it counts, such as whether a case has tested it.
+// tally is a set of names with a flag for each, such as whether any case tested it.
 type tally map[string]bool
 
 func (t tally) add(name string, tested bool) { t[name] = t[name] || tested }
 
-// format returns a text such as "5 of 18 operations".
+// format returns a summary such as "5 of 18 operations".
 func (t tally) format(noun string) string {
 	n := 0
 	for _, tested := range t {
@@ -28,10 +28,10 @@ func (t tally) format(noun string) string {
 	return fmt.Sprintf("%d of %d %s", n, len(t), noun)
 }
 
-// hasRun reports whether the case has passed or failed.
+// hasRun reports whether the case passed or failed. r may be nil.
 func (r *Result) hasRun() bool { return r != nil && (r.Status == Pass || r.Status == Fail) }
 
-// coverage describes the tested and untested parts for a grade.
+// coverage describes what was and wasn't tested for the grade whose results includes selects.
 func (r *Report) coverage(includes func(Result) bool) (text string) {
 	switch r.Suite {
 	case ClusterSuite:
@@ -58,7 +58,8 @@ func (r *Report) clusterCoverage() string {
 	return text
 }
 
-// untestedEndpoints returns the advertised endpoints that concern the suite, but have no cases in it.
+// untestedEndpoints returns the advertised endpoints that are relevant to the suite but have no
+// cases.
 func (r *Report) untestedEndpoints(advertised []string) (untested []string) {
 	for _, endpoint := range advertised {
 		endpoint = strings.Join(strings.Fields(endpoint), " ")
@@ -109,7 +110,7 @@ func (r *Report) keyCoverage(includes func(Result) bool) string {
 	}
 }
 
-// catalogCoverage describes the parts of the specification that a run of the catalog suite has tested.
+// catalogCoverage describes how much of the spec a catalog run tested.
 func (r *Report) catalogCoverage() string {
 	operations, updates, requirements := tally{}, tally{}, tally{}
 	for _, op := range r.Operations {

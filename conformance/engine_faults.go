@@ -16,8 +16,8 @@ type engineFault struct {
 	fault     clienttest.Fault
 }
 
-// engineFaults contains the fault of each run. The first run has no fault. In the other runs, the
-// fault affects one commit that adds a snapshot: first its response, then the request itself.
+// engineFaults lists the fault for each run, starting with the fault-free control run. Each fault
+// affects one commit that adds a snapshot. Response faults come before request faults.
 var engineFaults = []engineFault{
 	{"none", "no fault", clienttest.Fault{}},
 	{"disconnect", "connection closed", clienttest.Fault{Kind: clienttest.DropResponse}},
@@ -33,17 +33,18 @@ var engineFaults = []engineFault{
 	{"unapplied-503-retry-after", "not applied: 503 with Retry-After", clienttest.Fault{Kind: clienttest.RejectRequest, Status: 503, RetryAfter: "1"}},
 }
 
-// secondPrefix is the beginning of EngineResult.Fault for the runs that disturb the second append.
+// secondPrefix starts EngineResult.Fault in runs that inject the fault into the second append.
 const secondPrefix = "second-"
 
-// engineTest runs the commands of an engine with each fault, and adds the results to a report.
+// engineTest runs an engine's commands with each fault and adds the results to a report.
 type engineTest struct {
 	engine   Engine
 	commands *enginerun.Engine
 	report   *EngineReport
 }
 
-// run disturbs the first append, and then the second. It returns an error if the first run without a fault fails.
+// run injects faults into the first append and then into the second. It returns an error if the
+// first control run fails.
 func (t *engineTest) run() error {
 	scenario := enginerun.Scenario{Writes: 1, Append: 1}
 	first, err := t.runWithFault(scenario, engineFaults[0], nil)
@@ -60,7 +61,7 @@ func (t *engineTest) run() error {
 		t.report.NoSecondAppend = "--first-append-only was set"
 		return nil
 	}
-	// Unlike the first append, the second requires that the branch is at a certain snapshot.
+	// Unlike the first append, the second requires the branch to be at a specific snapshot.
 	scenario.Append = 2
 	if countApplied(first.Commits) < 2 {
 		scenario.Writes = 2
@@ -76,7 +77,7 @@ func (t *engineTest) run() error {
 	return t.runWithEachFault(scenario, second)
 }
 
-// runWithEachFault reports the run without a fault, and then a run for each fault.
+// runWithEachFault records the control run, normal, and then runs and records each fault.
 func (t *engineTest) runWithEachFault(scenario enginerun.Scenario, normal EngineResult) error {
 	t.addResult(normal)
 	for _, f := range engineFaults[1:] {
@@ -96,7 +97,8 @@ func (t *engineTest) addResult(r EngineResult) {
 	}
 }
 
-// runWithFault runs the commands on a new table. normal is the result without a fault, or nil for that run itself.
+// runWithFault runs the commands on a new table. normal is the result of the control run, or nil if
+// this is the control run.
 func (t *engineTest) runWithFault(scenario enginerun.Scenario, f engineFault, normal *EngineResult) (EngineResult, error) {
 	if err := t.commands.Catalog.Err; err != nil {
 		return EngineResult{}, err
@@ -117,7 +119,8 @@ func (t *engineTest) runWithFault(scenario enginerun.Scenario, f engineFault, no
 	return result, cmp.Or(t.commands.Catalog.Ctx.Err(), err)
 }
 
-// countApplied returns the number of successful commits. The first commit and its retries count once.
+// countApplied returns the number of successful commits, counting the first commit and its retries
+// as one.
 func countApplied(commits []Exchange) (n int) {
 	hasFirst := false
 	for i, c := range commits {
@@ -129,7 +132,7 @@ func countApplied(commits []Exchange) (n int) {
 	return n
 }
 
-// setOutcome sets Outcome, Retry and Finding. It compares the result with the run without a fault.
+// setOutcome sets Outcome, Retry and Finding by comparing r with the control run, normal.
 func (r *EngineResult) setOutcome(normal *EngineResult) {
 	r.Retry = classifyRetry(r.Commits, len(normal.Commits))
 	applied := len(r.Commits) > 0 && r.Commits[0].Status/100 == 2
@@ -167,7 +170,7 @@ func (r *EngineResult) setOutcome(normal *EngineResult) {
 	}
 }
 
-// setOutcomeWithoutCommit judges a run in which the catalog has applied no attempt of the commit.
+// setOutcomeWithoutCommit classifies a run in which no attempt of the commit was applied.
 func (r *EngineResult) setOutcomeWithoutCommit() {
 	switch {
 	case r.writeError == nil:
@@ -181,8 +184,8 @@ func (r *EngineResult) setOutcomeWithoutCommit() {
 	}
 }
 
-// classifyRetry returns how the engine sent the first commit again. expected is the number of commits
-// in the run without a fault.
+// classifyRetry determines how the engine retried the first commit. expected is the number of
+// commits in the control run.
 func classifyRetry(commits []Exchange, expected int) Retry {
 	for _, c := range commits {
 		switch {

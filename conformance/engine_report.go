@@ -116,7 +116,7 @@ func (r EngineResult) Summary() string {
 	return string(r.Outcome) + ": " + r.Finding
 }
 
-// content returns the report with all judgments that the formats show.
+// content converts the report to its renderable form, with all verdicts computed.
 func (r *EngineReport) content() *render.EngineReport {
 	return &render.EngineReport{
 		Catalog: r.Catalog, Command: r.Command(), Conclusion: r.Conclusion(), ExitCode: r.ExitCode(), Started: r.Started,

@@ -27,15 +27,16 @@ import (
 	"github.com/onceberg/onceberg/generated"
 )
 
-// fakeEngine writes and reads one table. Its behaviour selects the reaction to a lost response.
+// fakeEngine writes and reads one table. Its behaviour field selects how it reacts to a lost
+// response.
 type fakeEngine struct {
 	behaviour, folder, catalog, tablePath string
 	// patience ends when the engine stops waiting for the response to its next commit.
 	patience context.Context
 }
 
-// engineScript passes a command to the fake engine through a named pipe, and waits for its exit code. It uses only
-// built-in commands of the shell, because the tests run it hundreds of times.
+// engineScript passes a command to the fake engine through a named pipe and waits for its exit
+// code. It uses only shell builtins, because the tests run it hundreds of times.
 const engineScript = `engine() {
 	echo "$1 $CONFORM_URL $CONFORM_NAMESPACE $CONFORM_TABLE" >"$folder/commands"
 	read -r code <"$folder/codes"
@@ -44,11 +45,11 @@ const engineScript = `engine() {
 }
 `
 
-// startFakeEngine runs the engine in the process of the test. It returns the start of a shell script, which defines
+// startFakeEngine runs the engine inside the test process. It returns a shell preamble that defines
 // the commands "engine write" and "engine count".
 //
-// A call of timeOut acts as the engine's time limit for the delayed commit to a table. A real time limit could also
-// end a commit that has not reached the catalog yet.
+// Calling timeOut simulates the engine's timeout for a table's delayed commit. A real timeout could
+// also abort a commit that hasn't reached the catalog yet.
 func startFakeEngine(t *testing.T, behaviour string) (script string, timeOut func(table string)) {
 	t.Helper()
 	folder, usedTables := t.TempDir(), map[string]bool{}
@@ -115,12 +116,11 @@ type fakeTable struct {
 	} `json:"metadata"`
 }
 
-// brokenSuffix is the end of the name of some data files. After the commit of such a file, the fake
-// catalog cannot load the table.
+// brokenSuffix marks data files that, once committed, keep the fake catalog from loading the table.
 const brokenSuffix = "-broken"
 
-// startFakeCatalog starts a catalog in which a commit adds a snapshot. It replays commits with the
-// same key, and refuses a second commit of the same file. Its configuration overrides uri.
+// startFakeCatalog starts a catalog in which each commit adds a snapshot. It replays commits with
+// the same key and rejects a second commit of the same file. Its configuration overrides "uri".
 func startFakeCatalog(t *testing.T) string {
 	t.Helper()
 	var mu sync.Mutex
@@ -168,8 +168,8 @@ func startFakeCatalog(t *testing.T) string {
 	return server.URL
 }
 
-// client returns a client without a pool. httptest.Server.Close closes the idle connections of the default
-// pool, which can fail a parallel request whose response has no body.
+// client returns a client without connection pooling. httptest.Server.Close closes the default
+// transport's idle connections, which can fail a parallel request whose response has no body.
 func (fakeEngine) client() *http.Client {
 	return &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 }
@@ -271,8 +271,8 @@ func (e fakeEngine) countRows(w io.Writer) error {
 	return nil
 }
 
-// runFakeEngine calls RunEngine with the fake engine. The behaviour selects its reaction to a lost response.
-// The script is the write command, in which APPEND runs the engine.
+// runFakeEngine calls RunEngine with a fake engine that reacts to lost responses as behaviour
+// specifies. script is the write command, in which APPEND runs the engine.
 func runFakeEngine(t *testing.T, behaviour, script string) (*conformance.EngineReport, error) {
 	t.Helper()
 	definitions, timeOut := startFakeEngine(t, behaviour)

@@ -45,7 +45,7 @@ func (r *Report) WriteJSON(w io.Writer) error {
 		Grades     []Grade            `json:"grades"`
 		Causes     []string           `json:"causes,omitempty"`
 		SameErrors []render.SameError `json:"same_errors,omitempty"`
-		Findings   [][]string         `json:"findings,omitempty"` // the names of the cases with the same probable cause
+		Findings   [][]string         `json:"findings,omitempty"` // case names, grouped by probable cause
 		*Report
 	}{r.Summary(), r.Grades(), r.Causes(), content.SameErrors(), rest.Map(content.Findings(), render.Names), r})
 }
@@ -53,7 +53,7 @@ func (r *Report) WriteJSON(w io.Writer) error {
 // WriteCases lists Run's cases as text.
 func WriteCases(w io.Writer) error { return render.WriteCases(w, keys.Descriptions(), nil) }
 
-// content returns the report with all judgments that the formats show.
+// content converts the report to its renderable form, with all verdicts computed.
 func (r *Report) content() *render.Report {
 	c := &render.Report{
 		Title: "Idempotency-Key conformance", Server: r.Server, Advertised: r.describeAdvertised(),

@@ -19,7 +19,7 @@ func Test(t *testing.T, target Target, options ...Options) {
 	report.logSubtests(t)
 }
 
-// logSubtests logs each result in a subtest, which it fails or skips if necessary.
+// logSubtests reports each result as a subtest, failing or skipping it as appropriate.
 func (r *Report) logSubtests(t *testing.T) {
 	t.Helper()
 	content := r.content()

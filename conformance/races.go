@@ -7,24 +7,29 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
-// A race flips the verdict only if it passes in all runs for the baseline, and later fails in all runs. With these
-// numbers, that happens in at most 0.5% of the comparisons, however often the race fails. The share is higher for a race
-// that fails in several rare ways, because the baseline can miss each of them.
+// A race case flips the verdict only if it passes in every baseline run and later fails in every
+// confirming run. With these counts, that happens in at most 0.5% of comparisons, whatever the
+// race's failure rate. The rate is higher for a race with several rare failure modes, because the
+// baseline can miss each of them.
 const (
 	baselineRuns   = 5
 	confirmingRuns = 3
 )
 
-// intermittentNote begins the finding of a race that is worse than in the baseline, but not in each repetition.
+// intermittentNote prefixes the finding of a race case that did worse than the baseline in only
+// some repetitions.
 const intermittentNote = "intermittently worse than the baseline: "
 
-// isRace reports whether the same server can pass and fail a case. The case forms includes concurrent duplicates.
+// isRace reports whether a case can both pass and fail against the same server. The "forms" case
+// qualifies because it sends concurrent duplicates.
 func isRace(caseID string) bool { return runner.DependsOnTiming(caseID) || caseID == "forms" }
 
-// caseRunner runs cases, and calls onResult with the index of each. It returns false if the run has ended early.
+// caseRunner runs cases and calls onResult with each one's index and result. It returns false if
+// the run ended early.
 type caseRunner func(cases []runner.Case, onResult func(int, Result)) (isComplete bool)
 
-// repeat runs the selected cases again, and passes each earlier result and its repetition to merge.
+// repeat reruns the selected cases. For each one that passes or fails, it calls merge with the
+// earlier result and the new one.
 func (r *Report) repeat(cases []runner.Case, run caseRunner, selects func(Result) bool, merge func(*Result, Result)) (isComplete bool) {
 	var again []runner.Case
 	var earlier []*Result
@@ -40,8 +45,9 @@ func (r *Report) repeat(cases []runner.Case, run caseRunner, selects func(Result
 	})
 }
 
-// findRareFailures repeats each race, and keeps its worst result with the symptoms of all its failures.
-// It also repeats the cases that see the responses of races.
+// findRareFailures repeats each race case and keeps its worst result, with the symptoms of all its
+// failures. It also repeats the cases that evaluate the whole run, since they see the races'
+// responses.
 func (r *Report) findRareFailures(cases []runner.Case, run caseRunner) {
 	selects := func(result Result) bool {
 		return result.hasRun() && (isRace(result.Case) || catalog.JudgesWholeRun(result.Case))
@@ -64,8 +70,8 @@ func (r *Report) findRareFailures(cases []runner.Case, run caseRunner) {
 	}
 }
 
-// confirmRaces repeats each race that is worse than in the baseline. If a repetition is not worse, the baseline may have
-// missed the problem by chance, so the problem counts as known.
+// confirmRaces repeats each race case that did worse than the baseline. If any repetition is no
+// worse, the baseline may have missed the problem by chance, so it counts as known.
 func (r *Report) confirmRaces(b Baseline, cases []runner.Case, run caseRunner) {
 	isWorse := func(result Result) bool {
 		judged := b.judge(result)

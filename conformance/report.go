@@ -169,7 +169,7 @@ type Result struct {
 	Intermittent bool `json:"intermittent,omitempty"`
 }
 
-// counts reports whether a problem of the case changes the exit code.
+// counts reports whether a problem in this case can affect the exit code.
 func (r Result) counts() bool { return r.Level != Quality || r.Strict }
 
 // FailsRun reports whether the result makes the whole run fail.
@@ -227,7 +227,7 @@ func (r *Report) ExitCode() int {
 	return ExitPass
 }
 
-// skipsMainCases reports whether none of the most important selected cases has run.
+// skipsMainCases reports whether none of the most important selected cases ran.
 func (r *Report) skipsMainCases() bool {
 	selected, ran := 0, 0
 	for _, result := range r.Results {
@@ -239,9 +239,9 @@ func (r *Report) skipsMainCases() bool {
 	return ran == 0 || ran < selected
 }
 
-// importance returns the rank of a result for ExitCode: 3 for a Must case of an operation, 2 for
-// any other case of an operation, and 1 for a case of the whole server. The last rank is 0 if the
-// server does not support keys. In the catalog suite, the cases of the configuration rank below all others.
+// importance ranks a result for ExitCode. In the key suite, an operation's Must cases rank 3, its
+// other cases 2, and server-wide cases 1, or 0 if the server doesn't support keys. In the other
+// suites, all cases rank equally, except that the catalog suite's getConfig cases rank lowest.
 func (r *Report) importance(result Result) int {
 	switch {
 	case r.Suite == CatalogSuite && result.Operation == "getConfig":
@@ -317,7 +317,6 @@ func (r *Report) Result(operation, caseID string) *Result {
 	return nil
 }
 
-// caseOf returns the case of a result.
 func (r *Report) caseOf(result Result) Case {
 	for _, c := range r.Cases {
 		if c.ID == result.Case && (c.Operation == "" || c.Operation == result.Operation) {

@@ -49,7 +49,7 @@ func Run(ctx context.Context, target Target, options Options) (*Report, error) {
 	return report, nil
 }
 
-// run runs the cases that the options select, and fills the report.
+// run connects to the target, runs the selected cases and fills in the report.
 func (r *Report) run(ctx context.Context, target Target, options Options, cases []runner.Case) error {
 	options = options.withDefaults()
 	if err := errors.Join(target.validate(), options.validate(cases)); err != nil {
@@ -64,7 +64,7 @@ func (r *Report) run(ctx context.Context, target Target, options Options, cases 
 	return nil
 }
 
-// runWith is run for a connected client and valid options.
+// runWith is like run, but takes a connected client and validated options.
 func (r *Report) runWith(ctx context.Context, client *rest.Client, options Options, cases []runner.Case) {
 	started := time.Now()
 	r.Server, r.Started, r.Lifetime, r.Only = client.URL, started.UTC(), client.Config.LifetimeText(), options.Only
@@ -103,7 +103,7 @@ func (r *Report) runWith(ctx context.Context, client *rest.Client, options Optio
 		done++
 		options.OnResult(options.Baseline.judge(result), done, len(r.Results))
 	}
-	var maybeRepeated []int // failures that may repeat those of other cases
+	var maybeRepeated []int // failures that may duplicate those of other cases
 	isComplete := runCases(cases, func(i int, result Result) {
 		if r.Results[i] = result; result.Status == Fail && cases[i].Originals != nil {
 			maybeRepeated = append(maybeRepeated, i)
@@ -111,7 +111,8 @@ func (r *Report) runWith(ctx context.Context, client *rest.Client, options Optio
 			publish(result)
 		}
 	})
-	for _, i := range slices.Sorted(slices.Values(maybeRepeated)) { // a case precedes the variant that explains it, which can be skipped too
+	// Go in order: a case precedes the variant that explains it, which may itself be skipped.
+	for _, i := range slices.Sorted(slices.Values(maybeRepeated)) {
 		r.skipRepeated(&r.Results[i], cases[i].Originals)
 		publish(r.Results[i])
 	}
@@ -130,8 +131,9 @@ func (r *Report) runWith(ctx context.Context, client *rest.Client, options Optio
 	options.Baseline.Apply(r)
 }
 
-// skipRepeated skips a failed case if one of the originals fails with the same harm and the same error status.
-// Two wrong results of accepted requests can have different causes, so both stay.
+// skipRepeated marks a failed case as skipped if one of the originals failed with the same harm and
+// error status. If the server accepted both requests, the failures may have different causes, so
+// both are kept.
 func (r *Report) skipRepeated(result *Result, originals []string) {
 	for _, other := range r.Results {
 		isAlike := other.Status == Fail && other.Harm == result.Harm && other.lastErrorStatus() == result.lastErrorStatus()
@@ -145,7 +147,7 @@ func (r *Report) skipRepeated(result *Result, originals []string) {
 	}
 }
 
-// lastErrorStatus returns the status of the response that has ended a failed case, or 0 if that response is no error.
+// lastErrorStatus returns the status of the case's last response, or 0 if that was not an error.
 func (r Result) lastErrorStatus() int {
 	if n := len(r.Exchanges); n > 0 && r.Exchanges[n-1].Status >= http.StatusBadRequest {
 		return r.Exchanges[n-1].Status
@@ -153,7 +155,7 @@ func (r Result) lastErrorStatus() int {
 	return 0
 }
 
-// connect gets the tokens and the configuration of the server.
+// connect fetches the tokens and the server's configuration.
 func connect(ctx context.Context, t Target, o Options) (*rest.Client, error) {
 	client, err := rest.Connect(ctx, rest.Target{
 		URL: t.URL, Warehouse: t.Warehouse, Prefix: t.Prefix, ParentNamespace: t.ParentNamespace, Header: t.Header,
@@ -166,7 +168,8 @@ func connect(ctx context.Context, t Target, o Options) (*rest.Client, error) {
 	return client, err
 }
 
-// runError is the reason why a run has no report. Its message is plain text, even if it quotes the server.
+// runError is returned when a run produces no report. Its message is escaped to plain text, because
+// it may quote the server.
 type runError struct{ cause error }
 
 func (e runError) Error() string { return "conformance: " + render.PlainLines(e.cause.Error()) }

@@ -47,7 +47,6 @@ type Grade struct {
 
 const safeRetries = "Safe retries"
 
-// losesData reports whether the case has failed with the worst harm.
 func (r Result) losesData() bool { return r.Status == Fail && r.Harm == LostData }
 
 // scanOperations change no data, so their retries are safe without a key.
@@ -107,7 +106,8 @@ func (r *Report) grade(name, meaning string, includes func(Result) bool) Grade {
 	return g
 }
 
-// counts reports whether a result is a part of the grade. Retries are unsafe if any case loses data.
+// counts reports whether a result counts toward the grade. Any case that loses data counts toward
+// "Safe retries".
 func (g Grade) counts(result Result, includes func(Result) bool) bool {
 	if g.Name == safeRetries && result.losesData() {
 		return true
@@ -118,7 +118,7 @@ func (g Grade) counts(result Result, includes func(Result) bool) bool {
 // String formats the grade as a single line.
 func (g Grade) String() string { return g.format("") }
 
-// format returns the grade as a line. The note follows the number of failures.
+// format formats the grade as a single line, with note after the number of failures.
 func (g Grade) format(note string) string {
 	text := "inconclusive"
 	coverageFormat := " (%s)"
@@ -139,7 +139,7 @@ func (g Grade) format(note string) string {
 	return g.Name + ": " + text
 }
 
-// knownNote explains why a grade counts more failures than the totals of the run do.
+// knownNote explains why a grade shows more failures than the run's totals.
 func (r *Report) knownNote(g Grade) string {
 	if g.Fail > 0 && r.Summary().Known > 0 {
 		return ", including known failures"
@@ -147,7 +147,7 @@ func (r *Report) knownNote(g Grade) string {
 	return ""
 }
 
-// hint returns advice if the server refuses to create the objects that the cases need.
+// hint returns advice if the server rejected the creation of objects that the cases need.
 func (r *Report) hint() string {
 	isBlocked := func(result Result) bool { return result.preventsPass() && result.wasDeniedCreation() }
 	if slices.ContainsFunc(r.Results, isBlocked) {

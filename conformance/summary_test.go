@@ -11,7 +11,7 @@ import (
 	"github.com/onceberg/onceberg/generated"
 )
 
-// reportWithProblems returns a report in which most cases of the catalog suite fail, and its baseline.
+// reportWithProblems returns a catalog report in which most cases fail, and its baseline.
 func reportWithProblems() (*conformance.Report, conformance.Baseline) {
 	r := &conformance.Report{Suite: conformance.CatalogSuite, Cases: conformance.CatalogCases()}
 	for _, op := range generated.Operations {

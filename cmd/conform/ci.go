@@ -17,10 +17,10 @@ import (
 	"github.com/onceberg/onceberg/internal/durations"
 )
 
-// release is the version of a release build, which sets it with -ldflags "-X main.release=v1.2.3".
+// release is the version, set in release builds with -ldflags "-X main.release=v1.2.3".
 var release string
 
-// ciSettings are the values of the flags for runs in a CI.
+// ciSettings holds the flags for CI runs.
 type ciSettings struct {
 	parentNamespace, secondCredential string
 	waitReady                         time.Duration
@@ -41,7 +41,8 @@ func (s *ciSettings) addFlags(f *pflag.FlagSet) {
 	f.BoolVar(&s.annotations, "annotations", false, "write GitHub Actions annotations to standard error")
 }
 
-// readBaseline reads the file of --baseline. The baseline is nil without this flag, and empty before --write-baseline creates the file.
+// readBaseline reads the --baseline file. It returns nil if the flag is unset, and an empty
+// baseline if --write-baseline is about to create the file.
 func (s *ciSettings) readBaseline() (conformance.Baseline, error) {
 	switch {
 	case s.writeBaseline && s.baseline == "":
@@ -68,7 +69,8 @@ func (s *ciSettings) readBaseline() (conformance.Baseline, error) {
 	return baseline, nil
 }
 
-// updateBaseline writes the results of a complete run to the baseline file, and applies the baseline to the report.
+// updateBaseline writes the results to the baseline file if the run was complete, and then applies
+// the baseline to the report.
 func (s *ciSettings) updateBaseline(b conformance.Baseline, r *conformance.Report, stderr io.Writer) (err error) {
 	defer b.Apply(r)
 	if r.Interrupted || r.Unreachable != "" {
@@ -86,7 +88,7 @@ func (s *ciSettings) updateBaseline(b conformance.Baseline, r *conformance.Repor
 	}
 	name, _ := filepath.EvalSymlinks(s.baseline) // empty for a new file
 	name = cmp.Or(name, s.baseline)
-	// A rename cannot be interrupted halfway.
+	// Write to a temporary file and rename it, so that an interrupt can't leave a partial baseline.
 	temporary := fmt.Sprintf("%s.%d.tmp", name, os.Getpid())
 	if writeFile(temporary, b.Write) == nil && os.Rename(temporary, name) == nil {
 		return nil
@@ -95,7 +97,7 @@ func (s *ciSettings) updateBaseline(b conformance.Baseline, r *conformance.Repor
 	return writeFile(name, b.Write) // a container may have only this file mounted
 }
 
-// describeAccepted returns sentences about the problems that a new baseline hides from later runs.
+// describeAccepted warns about the problems that a new baseline will hide from later runs.
 func describeAccepted(r *conformance.Report) (text string) {
 	var losses, blocked []string
 	for _, result := range r.Results {
@@ -114,8 +116,8 @@ func describeAccepted(r *conformance.Report) (text string) {
 	return text
 }
 
-// warnAboutLegacyRaces names the failed races that a line of release 0.6 or earlier excuses. Such a line lacks the ways in
-// which the race fails, so it can also excuse a new fault.
+// warnAboutLegacyRaces lists the failed race cases that are accepted by a baseline line from
+// release 0.6 or earlier. Such lines don't record failure modes, so they can also hide new bugs.
 func warnAboutLegacyRaces(b conformance.Baseline, r *conformance.Report, stderr io.Writer) {
 	isFailureMode := func(symptom string) bool { return strings.HasPrefix(symptom, "failure:") }
 	hasOldLine := map[string]bool{}
@@ -138,7 +140,7 @@ func warnAboutLegacyRaces(b conformance.Baseline, r *conformance.Report, stderr 
 	}
 }
 
-// writeFiles writes the baseline, the Markdown summary and the annotations that the flags select.
+// writeFiles writes the baseline, Markdown summary and annotations, as requested by the flags.
 func (s *ciSettings) writeFiles(b conformance.Baseline, r *conformance.Report, stderr io.Writer) error {
 	if s.writeBaseline {
 		if err := s.updateBaseline(b, r, stderr); err != nil {
@@ -156,7 +158,7 @@ func (s *ciSettings) writeFiles(b conformance.Baseline, r *conformance.Report, s
 	return nil
 }
 
-// parseCredential parses the value [ID:]SECRET of a flag. It returns nil for an empty value.
+// parseCredential parses a flag value of the form [ID:]SECRET. It returns nil for an empty value.
 func (s *settings) parseCredential(flag, credential string) (*conformance.OAuth, error) {
 	if credential == "" {
 		return nil, nil // no credentials
@@ -171,7 +173,8 @@ func (s *settings) parseCredential(flag, credential string) (*conformance.OAuth,
 	return &conformance.OAuth{URL: s.oauthServer, ClientID: id, ClientSecret: secret, Scope: s.scope, Audience: s.hosted.audience, Basic: s.hosted.basic}, nil
 }
 
-// setFlagsFromEnvironment sets each flag that is missing on the command line from its environment variable.
+// setFlagsFromEnvironment sets each flag not given on the command line from its environment
+// variable.
 func setFlagsFromEnvironment(f *pflag.FlagSet) error {
 	var problems []error
 	f.VisitAll(func(flag *pflag.Flag) {
@@ -193,12 +196,12 @@ func setFlagsFromEnvironment(f *pflag.FlagSet) error {
 	return cmp.Or(problems...)
 }
 
-// withDefaultJSONFile replaces --json without a file by --json=-, which selects standard output.
+// withDefaultJSONFile rewrites a bare --json to --json=-, which selects standard output.
 func withDefaultJSONFile(args []string) []string {
 	args = slices.Clone(args)
 	for i, arg := range args {
 		if arg == "--" {
-			break // a command of conform engine follows
+			break // the rest is conform engine's write command
 		}
 		if arg == "--json" && (i+1 == len(args) || strings.HasPrefix(args[i+1], "--")) {
 			args[i] = "--json=-"

@@ -52,9 +52,10 @@ func newClusterCommand(exitCode *int) *cobra.Command {
 	return command
 }
 
-// runRestart runs the command of --restart for a node.
+// runRestart runs the --restart command for a node.
 func runRestart(ctx context.Context, script string, node int, url string) error {
-	// The new server inherits the output. With a pipe, Run would wait for its end, and it would die with conform.
+	// Use a file, because the new server inherits the output. With a pipe, Run would wait for the
+	// server to exit, and the server would die with conform.
 	output, err := os.CreateTemp("", "conform-restart-")
 	if err != nil {
 		return err
@@ -65,7 +66,7 @@ func runRestart(ctx context.Context, script string, node int, url string) error 
 	cmd.Env = append(os.Environ(), fmt.Sprint("CONFORM_NODE=", node+1), "CONFORM_NODE_URL="+url)
 	cmd.Stdout, cmd.Stderr = output, output
 	if err := cmd.Run(); err != nil {
-		text, _ := os.ReadFile(output.Name()) // it only adds details
+		text, _ := os.ReadFile(output.Name()) // best effort
 		return fmt.Errorf("--restart: %w: %s", cmp.Or(ctx.Err(), err), bytes.TrimSpace(text[max(0, len(text)-maxRestartOutput):]))
 	}
 	return nil

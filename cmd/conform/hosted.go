@@ -14,7 +14,7 @@ import (
 	"github.com/onceberg/onceberg/internal/textfile"
 )
 
-// hostedSettings are the values of the flags that hosted catalogs need.
+// hostedSettings holds the flags needed for hosted catalogs.
 type hostedSettings struct {
 	audience                      string
 	basic                         bool
@@ -34,7 +34,7 @@ func (s *hostedSettings) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&s.baseLocation, "base-location", "", "`location` for new tables and views, such as s3://bucket/tests")
 }
 
-// apply returns the target with the signature, the certificates and the location of the flags.
+// apply returns t with the SigV4, TLS and base location flags applied.
 func (s *hostedSettings) apply(t conformance.Target) (conformance.Target, error) {
 	var sigErr, tlsErr error
 	t.BaseLocation = s.baseLocation
@@ -97,7 +97,8 @@ func (s *hostedSettings) tlsConfig() (*tls.Config, error) {
 	return config, nil
 }
 
-// readPEM reads the file of a flag. It accepts the encodings and line ends of common editors.
+// readPEM reads the file named by a flag. It accepts the encodings and line endings that common
+// editors produce.
 func readPEM(flag, name string) ([]byte, error) {
 	content, err := os.ReadFile(name)
 	if err != nil {

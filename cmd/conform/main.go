@@ -43,12 +43,12 @@ import (
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	context.AfterFunc(ctx, stop) // a second signal ends the process
+	context.AfterFunc(ctx, stop) // a second signal kills the process
 	os.Exit(run(ctx, os.Args[1:], os.Stdout, os.Stderr))
 }
 
-// run runs the command line and returns the exit code. If ctx ends, it removes the namespaces
-// of the run and prints an incomplete report.
+// run executes the command line and returns the exit code. If ctx is canceled, it removes the run's
+// namespaces and prints a partial report.
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	exitCode := conformance.ExitPass
 	command := newCommand(&exitCode)
@@ -82,7 +82,7 @@ func newCommand(exitCode *int) *cobra.Command {
 	return command
 }
 
-// settings are the values of the flags.
+// settings holds the flag values.
 type settings struct {
 	suite                                              suite
 	token, secondToken, credential, oauthServer, scope string
@@ -95,7 +95,7 @@ type settings struct {
 	options                                            conformance.Options
 }
 
-// addTargetFlags adds the flags for the connection to the catalog.
+// addTargetFlags adds the flags for connecting to the catalog.
 func (s *settings) addTargetFlags(f *pflag.FlagSet) {
 	f.StringVar(&s.token, "token", "", "bearer `token`")
 	f.StringVar(&s.credential, "credential", "", "OAuth client credentials as `ID:SECRET` or SECRET")
@@ -156,7 +156,7 @@ func (s *settings) validate(f *pflag.FlagSet) error {
 	return s.validateFiles()
 }
 
-// validateFiles checks that two reports do not have the same file.
+// validateFiles checks that no two reports are written to the same file.
 func (s *settings) validateFiles() error {
 	flags := map[string]string{}
 	for _, f := range []struct{ flag, file string }{{"--json", s.json}, {"--junit", s.junit}, {"--html", s.html}} {
@@ -212,7 +212,7 @@ type report interface {
 	WriteHTML(w io.Writer) error
 }
 
-// writeReport writes the report as text, and as the files of --json, --junit and --html.
+// writeReport writes the text report and any reports requested with --json, --junit or --html.
 func (s *settings) writeReport(report report, writeText func(io.Writer) error, stdout, stderr io.Writer) (err error) {
 	textOutput := stdout
 	for _, f := range []struct {
@@ -244,7 +244,7 @@ func writeFile(name string, write func(io.Writer) error) error {
 	return errors.Join(write(file), file.Close())
 }
 
-// target returns the catalog at url with the credentials and headers of the flags.
+// target returns the Target for url, with credentials and headers taken from the flags.
 func (s *settings) target(url string) (conformance.Target, error) {
 	t := conformance.Target{
 		URL: url, Warehouse: s.warehouse, Prefix: s.prefix,

@@ -68,7 +68,7 @@ func TestHelpAndList(t *testing.T) {
 	}
 }
 
-// startServer starts a server that has only a configuration.
+// startServer starts a server that serves only a configuration.
 func startServer(t *testing.T, config string) string {
 	t.Helper()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// progressInterval is the time between updates of a terminal if no case ends.
+	// progressInterval is how often a terminal is updated when no case finishes.
 	progressInterval = 15 * time.Second
 	// logInterval is longer, because lines in a log aren't erased before the report.
 	logInterval = time.Minute
@@ -31,8 +31,9 @@ func isTerminal(w io.Writer) bool {
 	return err == nil && info.Mode()&os.ModeCharDevice != 0
 }
 
-// progress shows how far a run is. On a terminal, it rewrites one line after each case, and erases it at the end.
-// Otherwise it writes a line at the start, after progressInterval, and then after each logInterval.
+// progress displays the progress of a run. On a terminal, it rewrites a single line after each case
+// and erases it at the end. Otherwise it prints a line at the start, after progressInterval, and
+// then every logInterval.
 type progress struct {
 	w          io.Writer
 	isTerminal bool
@@ -41,11 +42,11 @@ type progress struct {
 	started             time.Time
 	timer               *time.Timer // nil before the start and after the end
 	done, failed, total int
-	late                int // unfinished cases with late retries
+	late                int // unfinished late-retry cases
 	width               int // of the longest line on the terminal
 }
 
-// start is a function for Options.OnStart.
+// start implements Options.OnStart.
 func (p *progress) start(cases []string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -74,7 +75,7 @@ func (p *progress) tick() {
 	}
 }
 
-// add is a function for Options.OnResult.
+// add implements Options.OnResult.
 func (p *progress) add(r conformance.Result, done, total int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -107,7 +108,7 @@ func (p *progress) show() {
 	fmt.Fprintf(p.w, "\r%-*s", p.width, line)
 }
 
-// stop ends the messages.
+// stop ends the updates and erases the line on a terminal.
 func (p *progress) stop() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

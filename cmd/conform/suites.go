@@ -12,7 +12,7 @@ import (
 	"github.com/onceberg/onceberg/conformance"
 )
 
-// suite contains the functions of package conformance for a suite of cases.
+// suite bundles package conformance's entry points for one suite.
 type suite struct {
 	run        func(context.Context, conformance.Target, conformance.Options) (*conformance.Report, error)
 	cases      func() []conformance.Case
@@ -24,7 +24,7 @@ var (
 	catalogSuite = suite{conformance.RunCatalog, conformance.CatalogCases, conformance.WriteCatalogCases}
 )
 
-// suiteHelp is the end of the help of each suite.
+// suiteHelp is appended to each suite's help text.
 const suiteHelp = "URL is the address that clients are configured with, without /v1.\n\n" +
 	"Tests run in their own namespaces (conform_...), which are removed afterward, even if the run\n" +
 	"is interrupted. The exit code is 0 if the server passes, 1 if it violates a requirement that\n" +
@@ -42,14 +42,15 @@ func newCatalogCommand(exitCode *int) *cobra.Command {
 		"sequences of operations against a model. The server does not need to support idempotency keys.\n" + suiteHelp
 	command.Example = "  conform catalog http://localhost:8181\n" +
 		"  conform catalog --only updateTable --only '*/race-*' --html report.html http://localhost:8181"
-	// These flags have no effect here. They are accepted so that a script can pass the same flags to both suites.
+	// These flags have no effect here, but are accepted so that a script can pass the same flags to
+	// both suites.
 	for _, name := range []string{"second-token", "second-credential", "lifetime-wait", "pause"} {
 		command.Flag(name).Hidden = true
 	}
 	return command
 }
 
-// newCommand returns a command that runs the suite, without a name and help.
+// newCommand returns a command that runs the suite. The caller sets its name and help text.
 func (u suite) newCommand(exitCode *int) *cobra.Command {
 	s := &settings{suite: u}
 	command := &cobra.Command{

@@ -1,7 +1,7 @@
 //go:build interop
 
-// Package interop_test runs the conformance suites against Apache's RESTCatalogServer: make conform-java.
-// It needs Maven and Java 17.
+// Package interop_test runs the conformance suites against Apache's RESTCatalogServer. Run it with
+// "make conform-java", which needs Maven and Java 17.
 package interop_test
 
 import (
@@ -31,8 +31,8 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// knownFailures are the cases that Apache's server fails, as OPERATION/CASE, with the reason.
-// It was made for tests of Apache's clients and does not claim to support keys.
+// knownFailures maps each OPERATION/CASE that Apache's server fails to the reason. That server
+// exists to test Apache's clients, and doesn't claim to support keys.
 var knownFailures = map[string]string{
 	"server/lifetime":   "it supports keys, but does not advertise a lifetime",
 	"*/other-operation": "it compares only the key",
@@ -197,7 +197,7 @@ func lock(t *testing.T, file string) (unlock func()) {
 	}
 }
 
-// startApache starts Apache's server. It waits for a locked database for the given time.
+// startApache starts Apache's server, which waits up to lockTimeout for a locked database.
 func startApache(t *testing.T, lockTimeout time.Duration) apache.Server {
 	t.Helper()
 	classPath, err := interop.PrepareJava()

@@ -14,7 +14,8 @@ import (
 // SentAgain is the rest.Exchange.Note of a retry: a commit with the same body as the first commit.
 const SentAgain = "sent again"
 
-// Withheld is the rest.Exchange.Error of a commit that a fault has kept from the catalog.
+// Withheld is the rest.Exchange.Error of a commit that an injected fault kept from reaching the
+// catalog.
 const Withheld = "the proxy did not forward this request to the catalog"
 
 // addsSnapshot reports whether a request is a commit that adds a snapshot to a table.
@@ -25,11 +26,11 @@ func addsSnapshot(r *http.Request, body []byte) bool {
 // recorder forwards requests to the catalog and records commits that add a snapshot.
 type recorder struct {
 	*faultproxy.Proxy
-	configURL string // the server of /v1/config
-	recorded  func() // is called after each commit that is added to commits
+	configURL string // base URL for /v1/config
+	recorded  func() // called after each addition to commits
 
 	mu      sync.Mutex
-	skip    int    // the number of successful commits before the recording begins
+	skip    int    // successful commits to skip before recording
 	first   []byte // the body of the first commit
 	commits []rest.Exchange
 }
@@ -41,7 +42,7 @@ func startRecorder(s *rest.Client, skip int, recorded func()) (r *recorder, err 
 }
 
 func (r *recorder) forward(w http.ResponseWriter, q *http.Request, catalog faultproxy.Upstream) {
-	q.Host = "" // the catalog expects its own name
+	q.Host = "" // the catalog expects its own host name
 	isConfig := path.Clean(q.URL.Path) == "/v1/config"
 	if isConfig {
 		q.Header.Del("Accept-Encoding") // the transport then decompresses the response
@@ -97,7 +98,8 @@ func (r *recorder) isRecording() bool {
 	return r.skip == 0
 }
 
-// removeURI removes the property uri from a configuration. An engine would use that address instead of the proxy.
+// removeURI removes the "uri" property from a configuration response, because an engine would
+// follow it and bypass the proxy.
 func removeURI(body []byte) []byte {
 	if config, ok := rest.DecodeJSON(body).(map[string]any); ok {
 		for _, name := range []string{"defaults", "overrides"} {

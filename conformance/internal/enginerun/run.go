@@ -1,4 +1,5 @@
-// Package enginerun runs the commands of a query engine behind a proxy that disturbs a commit or its response.
+// Package enginerun runs a query engine's commands behind a proxy that injects a fault into a
+// commit or its response. The entry point is Engine.Run.
 package enginerun
 
 import (
@@ -22,13 +23,13 @@ import (
 
 const (
 	maxOutput = 2000            // bytes of a command's output in the report
-	killDelay = 5 * time.Second // for the output of processes that a killed command has started
+	killDelay = 5 * time.Second // wait for output from a killed command's children
 )
 
 // javaFrames matches the lines "at ..." and "... 5 more" of Java stack traces.
 var javaFrames = regexp.MustCompile(`(?m)^\s+(at .*\)|\.\.\. \d+ more)$\n?`)
 
-// Engine contains the commands of an engine, and the namespace for its tables.
+// Engine holds an engine's commands and the namespace for its tables.
 type Engine struct {
 	Write     []string
 	Check     string
@@ -37,15 +38,15 @@ type Engine struct {
 	Namespace string
 }
 
-// Scenario selects the commit whose response gets a fault.
+// Scenario selects the commit to inject the fault into.
 type Scenario struct {
-	// Writes is the number of executions of the write command.
+	// Writes is the number of times to run the write command.
 	Writes int
-	// Append is the number of the commit among those that add a snapshot, from 1.
+	// Append is the commit's 1-based position among those that add a snapshot.
 	Append int
 }
 
-// Observation contains the facts about a run. conformance.EngineResult describes the fields.
+// Observation holds what was observed during a run. See conformance.EngineResult for the fields.
 type Observation struct {
 	Rows, Snapshots int
 	// Commits begins with the commit that the scenario selects.
@@ -56,13 +57,14 @@ type Observation struct {
 
 type observerKey struct{}
 
-// WithCommitObserver returns a context in which Engine.Run calls observe after it has recorded a commit to a table.
-// A fake engine can then give up on a delayed response without a time limit. observe must not block.
+// WithCommitObserver returns a context that makes Engine.Run call observe after recording each
+// commit. This lets a fake engine abandon a delayed response without relying on a timeout. observe
+// must not block.
 func WithCommitObserver(ctx context.Context, observe func(table string)) context.Context {
 	return context.WithValue(ctx, observerKey{}, observe)
 }
 
-// Run runs the write command on a new table with a fault, and then the check command.
+// Run runs the write command on a new table while injecting fault, and then runs the check command.
 func (e *Engine) Run(table string, scenario Scenario, fault clienttest.Fault) (o Observation, err error) {
 	recorder, err := startRecorder(e.Catalog.Client, scenario.Append-1, func() {
 		if observe, ok := e.Catalog.Ctx.Value(observerKey{}).(func(string)); ok {
@@ -122,8 +124,8 @@ func (e *Engine) countSnapshots(table string, o *Observation) error {
 	return nil
 }
 
-// runCommand runs a command. It returns the complete standard output. outputEnd is the end of the
-// standard error and output, for error messages.
+// runCommand runs a command and returns its complete standard output. outputEnd is the tail of its
+// standard error and output, for use in error messages.
 func (e *Engine) runCommand(environment, args []string) (stdout, outputEnd string, err error) {
 	ctx, cancel := context.WithTimeout(e.Catalog.Ctx, e.Timeout)
 	defer cancel()

@@ -11,13 +11,14 @@ import (
 // preparation creates the objects that a request needs, and returns the request.
 type preparation = func(*caseRun) *preparedRequest
 
-// attemptKind is a kind of first attempt.
+// attemptKind is a class of first attempts, such as a successful change or a rejected request.
 type attemptKind struct {
 	id    string // a symptom in baselines, so it must not change
 	title string // for findings
-	// requests contains the request of each operationId that has this kind of attempt.
+	// requests maps each applicable operationId to the preparation of its request.
 	requests map[string]preparation
-	// send sends the request with a new key. It returns an error if the response is of another kind.
+	// send sends the request with a new key. It returns an error if the response doesn't fit this
+	// kind.
 	send func(*caseRun, *preparedRequest) (*firstAttempt, error)
 }
 
@@ -30,7 +31,8 @@ var (
 	}, (*caseRun).sendAppend}
 )
 
-// Kinds of first attempts that succeed, but change nothing. Servers often return early from them, before they store the key.
+// Kinds of first attempts that succeed without changing anything. Servers often return early from
+// these, before storing the key.
 var (
 	noChange = &attemptKind{"no-change", "the removal of a missing property", map[string]preparation{
 		"updateProperties":  prepareNoOpUpdate(removeAbsentProperty),
@@ -51,7 +53,8 @@ var (
 	}, (*caseRun).sendNoOpAttempt}
 )
 
-// Kinds of first attempts that are refused. Most operations can get both 404 and 409, from different parts of a server.
+// Kinds of first attempts that are rejected. Most operations can return both 404 and 409, from
+// different code paths.
 var (
 	rejection      = &attemptKind{"refusal", "a rejected request", preparations, (*caseRun).sendRejectedVariant}
 	otherRejection = &attemptKind{"other-refusal", "a request rejected because of another object", map[string]preparation{
@@ -65,7 +68,7 @@ var (
 	}, (*caseRun).sendRejectedAttempt}
 )
 
-// sendAttempt prepares a first attempt of the case's operation, and sends it.
+// sendAttempt prepares and sends a first attempt of the given kind for the case's operation.
 func (r *caseRun) sendAttempt(kind *attemptKind) (*firstAttempt, error) {
 	prepare := kind.requests[r.operation.ID]
 	if prepare == nil {
@@ -78,7 +81,7 @@ func (r *caseRun) sendAttempt(kind *attemptKind) (*firstAttempt, error) {
 	return kind.send(r, p)
 }
 
-// sendWithNewKey sends a first attempt, whatever its response is.
+// sendWithNewKey sends a first attempt without checking its response.
 func (r *caseRun) sendWithNewKey(p *preparedRequest) *firstAttempt {
 	f := &firstAttempt{preparedRequest: p, key: newKey(), started: time.Now()}
 	f.response = r.Send(p.request, rest.WithKey(f.key))
@@ -90,7 +93,8 @@ func (r *caseRun) sendAppend(p *preparedRequest) (*firstAttempt, error) {
 	return r.sendFirstAttempt(p)
 }
 
-// sendNoOpAttempt sends a request that needs no change. A server may write new metadata nevertheless.
+// sendNoOpAttempt sends a request that requires no change, although the server may write new
+// metadata anyway.
 func (r *caseRun) sendNoOpAttempt(p *preparedRequest) (*firstAttempt, error) {
 	f := r.sendWithNewKey(p)
 	if !f.response.OK() {
@@ -114,7 +118,7 @@ func (r *caseRun) sendRejectedAttempt(p *preparedRequest) (*firstAttempt, error)
 		return f, nil
 	}
 	if f.response.OK() && r.caseID != "refusal" {
-		// The request has changed the catalog, so a comparison without a key would prove nothing.
+		// The request changed the catalog, so repeating it without a key would prove nothing.
 		return nil, runner.Skipf("the case needs a rejected request, but the server returned %v", f.response)
 	}
 	plain := r.Send(p.request, compareWithoutKey)
@@ -128,14 +132,14 @@ func (r *caseRun) sendRejectedAttempt(p *preparedRequest) (*firstAttempt, error)
 	return nil, fmt.Errorf("the request should have been rejected, but got %v", plain)
 }
 
-// initialProperties are the properties of a new table or view of the suite.
+// initialProperties are the properties that the suite creates tables and views with.
 var initialProperties = map[string]string{"conform.step": "0"}
 
 func removeAbsentProperty(s subject) rest.Request { return s.removeRequest(otherClientProperty) }
 
 func setSameValue(s subject) rest.Request { return s.setRequest(initialProperties) }
 
-// noOpUntilUpdated prepares a mutation that changes nothing until another client updates its subject.
+// noOpUntilUpdated prepares a mutation that has no effect until another client updates its subject.
 func (r *caseRun) noOpUntilUpdated(m mutation) *preparedRequest {
 	return &preparedRequest{mutation: m, undo: r.newSender(m.subject.setRequest(otherClientProperties("set")))}
 }
@@ -161,7 +165,8 @@ func prepareNoOpOverwrite(r *caseRun) *preparedRequest {
 	return r.noOpUntilUpdated(r.onObject(q, table))
 }
 
-// prepareEmptyCommit prepares a commit that has only requirements. A second execution fails if the table has got a column.
+// prepareEmptyCommit prepares a commit with requirements but no updates. Executing it again fails
+// once a column has been added.
 func prepareEmptyCommit(r *caseRun) *preparedRequest {
 	table := r.createObject(rest.Tables, r.CreateNamespace(nil), "idle")
 	hasOneColumn := map[string]any{"type": "assert-last-assigned-field-id", "last-assigned-field-id": 1}

@@ -37,7 +37,8 @@ func (r *caseRun) assignCause(err error, fallback runner.Cause) error {
 		cause = runner.SecondEffect
 	case cause == runner.UncheckedFormat, cause == runner.LateAuthentication:
 	case observed == "", observed == runner.SecondEffect:
-		cause = cmp.Or(r.causeOfPlainRetry(), fallback) // unless a plain retry fails too, the case's circumstances are to blame
+		// Blame the case's scenario, unless a plain retry fails too.
+		cause = cmp.Or(r.causeOfPlainRetry(), fallback)
 	}
 	return because(err, cause)
 }
@@ -77,8 +78,9 @@ func (r *caseRun) causeOfPlainRetry() runner.Cause {
 	return shared.plainRetryCause
 }
 
-// keepsKeysPerConnection reports whether a retry is replayed on the connection of its first attempt,
-// but executed on a new one. The replayed key is the older of two, which rules out eviction.
+// keepsKeysPerConnection reports whether a retry is replayed on the connection of its first
+// attempt, but executed on a new one. The replayed key is the older of two, which rules out
+// eviction.
 func (r *caseRun) keepsKeysPerConnection() bool {
 	client := r.Client.WithOwnConnections()
 	defer client.Transport.CloseIdleConnections()
@@ -110,7 +112,8 @@ func (r *caseRun) keepsKeysPerConnection() bool {
 	return older.readState().equal(older.after) && r.Err == nil
 }
 
-// isExecutedAgain retries an attempt on several new connections, and reports whether that had an effect.
+// isExecutedAgain retries an attempt on several new connections and reports whether any retry had
+// an effect.
 func (r *caseRun) isExecutedAgain(f *firstAttempt, connections int) bool {
 	for range connections {
 		got := r.Send(f.request, rest.WithKey(f.key))

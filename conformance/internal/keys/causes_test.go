@@ -21,7 +21,8 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/pipenet"
 )
 
-// namespaceServer is a minimal catalog with namespaces and keys. A test adds a bug by setting a hook.
+// namespaceServer is a minimal catalog with namespaces and keys. Tests inject bugs by setting its
+// hooks.
 type namespaceServer struct {
 	// scope returns a prefix for the names of a request's keys.
 	scope func(*http.Request) string

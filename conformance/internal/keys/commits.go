@@ -13,7 +13,8 @@ func setPropertySteps(values ...string) (updates []any) {
 	return updates
 }
 
-// commitBody returns the body of a commit to o. It adds the requirement that o still has its UUID.
+// commitBody returns the body of a commit to o, with an added requirement that o's UUID is
+// unchanged.
 func (o object) commitBody(updates []any, requirements ...any) map[string]any {
 	requirements = append(requirements, map[string]any{"type": "assert-" + string(o.kind) + "-uuid", "uuid": o.uuid})
 	return map[string]any{"identifier": o.identifier(), "requirements": requirements, "updates": updates}
@@ -23,7 +24,7 @@ func (r *caseRun) newCommit(o object, body map[string]any) mutation {
 	return r.onObject(rest.Post(o.path(), body), o)
 }
 
-// needsSecondColumn is a requirement of a commit. The commit fails until addSecondColumn is committed.
+// A commit that requires needsSecondColumn fails until addSecondColumn has been committed.
 var (
 	needsSecondColumn = map[string]any{"type": "assert-last-assigned-field-id", "last-assigned-field-id": 2}
 	addSecondColumn   = []any{map[string]any{"action": "add-schema", "schema": rest.Schema(1, rest.Column(1, "id"), rest.Column(2, "second")), "last-column-id": 2}}

@@ -11,8 +11,8 @@ func withInvalidToken(key string) rest.SendOptions {
 	return rest.SendOptions{Keys: []string{key}, InvalidCredentials: true, Note: "invalid token"}
 }
 
-// testAuthorization checks that the refusal of an invalid token is not replayed to a valid one, and that a success is not
-// replayed to an invalid one.
+// testAuthorization checks that the rejection of an invalid token isn't replayed to a valid one,
+// and that a success isn't replayed to an invalid one.
 func testAuthorization(r *caseRun, p *preparedRequest) error {
 	key := newKey()
 	rejected := r.Send(p.request, withInvalidToken(key))
@@ -38,8 +38,8 @@ func testAuthorization(r *caseRun, p *preparedRequest) error {
 	return nil
 }
 
-// testExpiredToken retries applied commits with a token that the server does not accept. The spec allows 401, but a
-// client that cannot renew its token takes any 4xx as proof that the commit has failed.
+// testExpiredToken retries applied commits with an invalid token. The spec allows a 401, but a
+// client that can't refresh its token takes any 4xx as proof that the commit failed.
 func testExpiredToken(r *caseRun) error {
 	if r.Client.Config.Lifetime == nil && !r.Options.All {
 		return runner.Skipf(needsAll)

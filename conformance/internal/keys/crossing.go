@@ -12,23 +12,24 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
-// Reasons why a kind of attempt or an event does not apply to an operation, on any server.
+// Reasons why an attempt kind or event doesn't apply to an operation, regardless of the server.
 var (
 	errNoSuchAttempt = runner.Skipf("does not apply to this operation")
 	errNoRejection   = runner.Skipf("the suite cannot provoke a 4xx for this operation")
 	errInvisible     = runner.Skipf("the operation has no effect that the suite can observe")
 )
 
-// mainKinds are the kinds of first attempts that meet each event.
+// mainKinds are the attempt kinds that are combined with each event.
 var mainKinds = []*attemptKind{change, appending, noChange, rejection}
 
-// cell is a kind of first attempt with the event before its retry.
+// cell is one entry in the test matrix: a kind of first attempt, and the event that precedes its
+// retry.
 type cell struct {
 	kind  *attemptKind
 	event *event
 }
 
-// test is a case that consists of this cell.
+// test runs the cell as a case of its own.
 func (c cell) test(r *caseRun) error {
 	f, err := r.sendAttempt(c.kind)
 	if err != nil {
@@ -37,7 +38,7 @@ func (c cell) test(r *caseRun) error {
 	return c.event.test(r, f)
 }
 
-// test makes the event happen after an attempt, and checks the retry.
+// test triggers the event after the first attempt, and then checks the retry.
 func (e *event) test(r *caseRun, f *firstAttempt) error {
 	if err := e.happenTo(r, f); err != nil {
 		return err
@@ -52,7 +53,8 @@ func (e *event) happenTo(r *caseRun, f *firstAttempt) error {
 	return e.happen(r, f)
 }
 
-// checkRetry sends the retry after the event. The retry must have no effect, and must get an equivalent response.
+// checkRetry sends the retry that follows the event. It must have no effect and get an equivalent
+// response.
 func (e *event) checkRetry(r *caseRun, f *firstAttempt) error {
 	label := e.retry
 	if e.wait != nil {
@@ -78,7 +80,8 @@ func (e *event) checkRetry(r *caseRun, f *firstAttempt) error {
 	return e.rate(r, f, err)
 }
 
-// rate adapts the failure of a retry to the lifetime of its key. It returns other outcomes unchanged.
+// rate adjusts a failed retry for key expiry: it is inconclusive if the key may have expired, and
+// only a Should failure if the event tests expiry. Other outcomes are returned unchanged.
 func (e *event) rate(r *caseRun, f *firstAttempt, err error) error {
 	failure, isOutcome := errors.AsType[*runner.Outcome](err)
 	if !isOutcome || failure.Status != runner.Fail {
@@ -93,7 +96,7 @@ func (e *event) rate(r *caseRun, f *firstAttempt, err error) error {
 	return failure
 }
 
-// cellRun is the execution of a cell in a case with several cells.
+// cellRun holds the state of one cell in a multi-cell case.
 type cellRun struct {
 	cell
 	attempt *firstAttempt
@@ -127,7 +130,7 @@ func cross(kinds []*attemptKind, events ...*event) func(*caseRun) error {
 	}
 }
 
-// runEvent sends all first attempts before the first retry, so that they share the wait of the event.
+// runEvent sends all first attempts before any retry, so that the event's wait is needed only once.
 func (r *caseRun) runEvent(e *event, kinds []*attemptKind) ([]*cellRun, error) {
 	if e.require != nil {
 		if err := e.require(r); err != nil {
@@ -164,7 +167,7 @@ func (r *caseRun) runEvent(e *event, kinds []*attemptKind) ([]*cellRun, error) {
 	return runs, nil
 }
 
-// step runs a part of a cell. It keeps the requests and the error apart from those of the other cells.
+// step runs one part of a cell, keeping its requests and error separate from those of other cells.
 func (r *caseRun) step(run *cellRun, part func() error) {
 	r.Calls = run.calls
 	err := r.explainStall(part())
@@ -179,12 +182,14 @@ func (r *caseRun) step(run *cellRun, part func() error) {
 	case errors.Is(run.err, errTooSlow):
 		run.err = runner.SkipForOptions(errTooSlow.Error())
 	default:
-		// The operation works, but the server refuses this attempt or event. That is a subject of the catalog suite.
+		// The operation works, but the server rejects this attempt or event, which is the catalog
+		// suite's concern.
 		run.err = runner.Skipf("%s", runner.MaskNamespaces(run.err.Error()))
 	}
 }
 
-// basicCells are the simplest cells, each with the case that reports its failure, and the kinds that can fail for the same reason.
+// basicCells lists the simplest cells, each with the case that reports its failure and the kinds
+// that can fail for the same reason.
 var basicCells = []struct {
 	cell
 	caseID   string
@@ -197,8 +202,9 @@ var basicCells = []struct {
 	{cell{rejection, undone}, "refusal", []*attemptKind{rejection, otherRejection}},
 }
 
-// skipRepeatedFailure skips a failed cell if a basic cell fails at least as badly. The event is then not the cause.
-// For example, a server that stores no refusals fails only the case refusal, and not the case of each event.
+// skipRepeatedFailure skips a failed cell if a basic cell fails at least as badly, since the event
+// is then not the cause. For example, a server that never stores rejections fails only the
+// "refusal" case, and not every event's case.
 func (r *caseRun) skipRepeatedFailure(run *cellRun) {
 	if runner.NewResult("", run.err).Status != runner.Fail {
 		return
@@ -217,7 +223,8 @@ func (r *caseRun) skipRepeatedFailure(run *cellRun) {
 	}
 }
 
-// summarize returns the outcome of the worst cell. The kinds that fail are its symptoms, so a baseline notices a further one.
+// summarize returns the outcome of the worst cell. The failing kinds become its symptoms, so that a
+// baseline detects when another one starts to fail.
 func (r *caseRun) summarize(runs []*cellRun) error {
 	runs = slices.DeleteFunc(runs, func(run *cellRun) bool {
 		return errors.Is(run.err, errNoSuchAttempt) || errors.Is(run.err, errNoRejection)

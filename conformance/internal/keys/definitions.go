@@ -9,8 +9,8 @@ import (
 // definition is a case with its test function.
 type definition struct {
 	runner.Description
-	// run returns nil if the case passes, and an *runner.Outcome for a failed or skipped case. Any other
-	// error makes the case inconclusive.
+	// run returns nil if the case passes, and a *runner.Outcome if it fails or is skipped. Any
+	// other error makes the case inconclusive.
 	run func(*caseRun) error
 	// cause is the bug that the case is designed to find. See assignCause.
 	cause runner.Cause
@@ -22,7 +22,7 @@ const (
 	lifetimeSchema = "rest-catalog-open-api.yaml, schema CatalogConfig, idempotency-key-lifetime"
 )
 
-// Rules that several cases test, in our words. Description.Link leads to the specification's text.
+// Paraphrases of the rules that several cases test. Description.Link points to the spec's own text.
 const (
 	noMoreEffects      = "Requests with the same key change the catalog at most once"
 	equivalentResponse = "Once a request has a final outcome, a retry returns that outcome without being executed"
@@ -34,7 +34,7 @@ const (
 // lateRetry is the ID of the case that starts first and ends last.
 const lateRetry = "late-retry"
 
-// definitions are all cases, in the order of the report.
+// definitions lists all cases in report order.
 var definitions = slices.Concat(basicDefinitions, crossedDefinitions)
 
 var basicDefinitions = []*definition{
@@ -148,7 +148,8 @@ var basicDefinitions = []*definition{
 	}, testForms, runner.SecondEffect},
 }
 
-// crossedDefinitions cross kinds of first attempts with events. They report only problems that the basic cases do not show.
+// crossedDefinitions combine attempt kinds with events. They report only problems that the basic
+// cases don't reveal.
 var crossedDefinitions = []*definition{
 	{runner.Description{
 		ID: "no-change", Title: "a successful request that changed nothing is replayed", Level: runner.Must, SafeRetries: true,

@@ -12,25 +12,28 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
-// event is something that happens between a first attempt and its retry. All functions are optional.
+// event is something that happens between a first attempt and its retry. All functions are
+// optional.
 type event struct {
 	// retry names the retry in a finding.
 	retry string
-	// appliesTo reports whether the event is tested with an operation and a kind of attempt.
+	// appliesTo reports whether to test the event with the given operation and attempt kind.
 	appliesTo func(operationID string, kind *attemptKind) bool
-	// require returns an error if the event is impossible in this run. It is called before the first attempts.
+	// require is called before the first attempts, and returns an error if the event is impossible
+	// in this run.
 	require func(*caseRun) error
-	// happen makes the event happen to one attempt.
+	// happen triggers the event for one attempt.
 	happen func(*caseRun, *firstAttempt) error
-	// wait is called once before the retries of all attempts of a case. started is the time of the oldest attempt.
+	// wait is called once per case, before any retries. started is the time of the oldest attempt.
 	wait func(r *caseRun, started time.Time) error
 	// checkBody checks a successful retry, whose body may show a newer state.
 	checkBody func(first, retry rest.Response) error
-	// testsExpiry lowers failures to the level Should, because the specification only recommends that keys last for their lifetime.
+	// testsExpiry downgrades failures to Should, because the spec only recommends that keys last
+	// for their whole lifetime.
 	testsExpiry bool
 }
 
-// The table of events. A row of definitions crosses an event with kinds of first attempts, and runs for each operation.
+// The events. Entries in definitions combine them with attempt kinds, and run for each operation.
 var (
 	nothing     = &event{retry: "the retry"}
 	undone      = &event{retry: "the retry after another client's change", happen: undoAttempt}
@@ -47,10 +50,10 @@ var (
 
 const (
 	manyKeys = 200
-	// manyCommits is more than the 100 entries that the metadata log of a table has by default.
+	// manyCommits exceeds the default metadata log length of 100 entries.
 	manyCommits = 101
 
-	// The wait for a purge is Suite.Pause, within these limits.
+	// The wait for a purge is Suite.Pause, clamped to these limits.
 	minPurgeWait = time.Second
 	maxPurgeWait = 5 * time.Second
 )
@@ -59,11 +62,12 @@ func undoAttempt(r *caseRun, f *firstAttempt) error {
 	if f.undo == nil {
 		return errInvisible
 	}
-	f.staysAuthorized = true // the principal could send the request in this state before
+	f.staysAuthorized = true // the principal was authorized in this state before
 	return exposeSecondRun(r, f)
 }
 
-// exposeSecondRun changes the catalog, if possible, so that a second execution of the request would be visible.
+// exposeSecondRun undoes the attempt, if possible, so that a second execution of the request would
+// be visible.
 func exposeSecondRun(r *caseRun, f *firstAttempt) error {
 	if f.undo != nil && !f.isUndone {
 		f.undo()
@@ -73,7 +77,8 @@ func exposeSecondRun(r *caseRun, f *firstAttempt) error {
 	return r.Err
 }
 
-// ensureSubject prepares a change of the subject. If the attempt has dropped the subject or has not found it, another client creates it.
+// ensureSubject makes sure that the subject exists before an event changes it. If the attempt
+// dropped it or didn't find it, another client creates it.
 func (r *caseRun) ensureSubject(f *firstAttempt) error {
 	f.isOutdated = true
 	if r.Get(f.subject.path()) == nil {
@@ -82,7 +87,8 @@ func (r *caseRun) ensureSubject(f *firstAttempt) error {
 	return r.Err
 }
 
-// sendAsOtherClient sends a request of another client. It has a key, because a server may keep only the last key of each object.
+// sendAsOtherClient sends a request as another client would. The request carries a key, because a
+// server might keep only the latest key for each object.
 func (r *caseRun) sendAsOtherClient(q rest.Request) error {
 	return r.sendAsOtherClientWithNote(q, "another client")
 }
@@ -99,7 +105,8 @@ func (r *caseRun) sendAsOtherClientWithNote(q rest.Request, note string) error {
 	return nil
 }
 
-// commitLater returns an event that updates the subject several times with a key, and then once without a key.
+// commitLater returns an event action that updates the subject the given number of times with a
+// key, and then once without one.
 func commitLater(commits int) func(*caseRun, *firstAttempt) error {
 	return func(r *caseRun, f *firstAttempt) error {
 		if err := r.ensureSubject(f); err != nil {
@@ -127,10 +134,11 @@ func concernsObject(operationID string, _ *attemptKind) bool {
 	return operationID != "updateProperties" && !strings.HasSuffix(operationID, "Namespace")
 }
 
-// changesTable selects the usual requests for tables. It omits appends: their files do not exist, so a purge could fail halfway.
+// changesTable selects ordinary table requests. It excludes appends, whose files don't exist, so
+// that a purge could fail partway.
 func changesTable(operationID string, kind *attemptKind) bool {
 	if operationID == "planTableScan" {
-		return false // a plan lists files, and the purge has deleted them
+		return false // a plan lists files, which the purge deletes
 	}
 	return kind == change && concernsObject(operationID, kind) && !strings.HasSuffix(operationID, "View")
 }
@@ -168,8 +176,9 @@ func purgeSubject(r *caseRun, f *firstAttempt) error {
 	return r.sendAsOtherClient(purge)
 }
 
-// waitForPurge gives a server time to delete the files in the background. A replay that needs them would succeed before that.
-// The API does not show the end of a purge, except through a registration, which could stop it.
+// waitForPurge gives the server time to delete files in the background, since a replay that depends
+// on them would succeed until then. The only way to detect the end of a purge through the API is to
+// register the table, which could stop the purge.
 func waitForPurge(r *caseRun, _ time.Time) error {
 	pause := min(max(r.suite.Pause, minPurgeWait), maxPurgeWait)
 	if lifetime := r.Client.Config.KeyLifetime(); lifetime > 0 {
@@ -185,7 +194,7 @@ func recreateSubject(r *caseRun, f *firstAttempt) error {
 	return r.sendAsOtherClient(f.subject.createRequest(otherClientProperties("created")))
 }
 
-// checkSameObject checks that a replay describes the table or view of the first response.
+// checkSameObject checks that a replay describes the same table or view as the first response.
 func checkSameObject(first, retry rest.Response) error {
 	for _, field := range []string{"table-uuid", "view-uuid"} {
 		want := first.Field("metadata", field)
@@ -239,8 +248,8 @@ func requireLifetime(r *caseRun) error {
 	return nil
 }
 
-// waitForEndOfRun waits for the pause and for the other cases, whose keys fill a cache that is too small.
-// It ends early enough for the retries to arrive within the lifetime.
+// waitForEndOfRun waits for Suite.Pause and for the other cases, whose keys would overflow an
+// undersized cache. It returns early enough for the retries to arrive within the key lifetime.
 func waitForEndOfRun(r *caseRun, started time.Time) error {
 	lifetime := r.Client.Config.KeyLifetime()
 	age := time.Since(started)
@@ -257,7 +266,7 @@ func sendOtherKeys(r *caseRun, f *firstAttempt) error {
 	for worker := range r.Options.Duplicates {
 		workers.Go(func() {
 			for n := worker; n < manyKeys && r.Ctx.Err() == nil; n += r.Options.Duplicates {
-				r.Send(f.request, rest.SendOptions{Keys: []string{newKey()}, Note: rest.ManyKeysNote}) // it was executed before
+				r.Send(f.request, rest.SendOptions{Keys: []string{newKey()}, Note: rest.ManyKeysNote}) // already executed once
 			}
 		})
 	}

@@ -10,7 +10,8 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
-// form is another kind of request of an operation. Servers often have separate code for it, which can miss the key.
+// form is a variant of an operation's request. Servers often handle variants in separate code
+// paths, which may overlook the key.
 type form struct {
 	id      string // a symptom in baselines, so it must not change
 	title   string // for findings
@@ -28,13 +29,14 @@ const (
 	nonASCIIText = "Grüße, 世界 🧊" // characters of two, three and four bytes
 )
 
-// isRedundant reports whether the form can be omitted after these forms have failed. If an ordinary request
-// fails, the failure of one with unusual content says nothing about that content. Such forms come last.
+// isRedundant reports whether the form can be omitted, given the forms that already failed. Once an
+// ordinary request fails, a failure with unusual content says nothing about that content. Such
+// forms are listed last.
 func (f form) isRedundant(failed []string) bool {
 	return (f.id == largeForm || f.id == textForm) && len(failed) > 0
 }
 
-// forms contains the forms of each operationId, besides the one in preparations.
+// forms lists the variants of each operationId, in addition to the request in preparations.
 var forms = map[string][]form{
 	"createNamespace": {
 		{"no-properties", "a namespace without properties", without(prepareCreateNamespace, "properties")},
@@ -129,7 +131,7 @@ func testForms(r *caseRun) error {
 	return describeUnsupported(unsupported, all)
 }
 
-// describeUnsupported returns the outcome of the case forms if no form has a problem.
+// describeUnsupported returns the outcome of the "forms" case when no form has a problem.
 func describeUnsupported(unsupported []string, all []form) error {
 	switch {
 	case len(unsupported) == len(all):
@@ -142,10 +144,11 @@ func describeUnsupported(unsupported []string, all []form) error {
 	return nil
 }
 
-// raceCheck is the only check of a form that depends on the timing.
+// raceCheck is the only timing-dependent check of a form.
 const raceCheck = "concurrent"
 
-// SteadyForms returns the forms that fail without a race, from the symptoms of the case forms.
+// SteadyForms returns the forms that failed deterministically, given the symptoms of the "forms"
+// case.
 func SteadyForms(symptoms []string) (names []string) {
 	for _, symptom := range symptoms {
 		failure, isFailure := strings.CutPrefix(symptom, runner.Failure)
@@ -158,8 +161,8 @@ func SteadyForms(symptoms []string) (names []string) {
 	return names
 }
 
-// testForm returns the first problem of a form, and the name of the check that has found it. The race comes last, so that
-// it cannot hide a steady fault.
+// testForm returns the name of the first check that finds a problem with a form, and that problem.
+// The race runs last, so that it can't mask a deterministic bug.
 func (r *caseRun) testForm(f form) (string, error) {
 	var p probe
 	if p.sendWithoutKey(r); p.err != nil {
@@ -187,7 +190,7 @@ func (r *caseRun) testForm(f form) (string, error) {
 	return "", nil
 }
 
-// without returns the form of a request that lacks an optional member.
+// without returns a variant of a request that omits an optional field.
 func without(prepare func(*caseRun) *preparedRequest, field string) func(*caseRun) *preparedRequest {
 	return func(r *caseRun) *preparedRequest {
 		p := prepare(r)
@@ -196,7 +199,7 @@ func without(prepare func(*caseRun) *preparedRequest, field string) func(*caseRu
 	}
 }
 
-// inTransaction returns the form that sends a commit as a transaction.
+// inTransaction returns a variant of a commit that is sent as a transaction.
 func inTransaction(prepare func(*caseRun) *preparedRequest) func(*caseRun) *preparedRequest {
 	return func(r *caseRun) *preparedRequest {
 		p := prepare(r)
@@ -226,7 +229,8 @@ func stageRequest(namespace string) rest.Request {
 	return q
 }
 
-// prepareStaging prepares a request without a visible effect. A second execution returns another UUID.
+// prepareStaging prepares a staged create, which has no visible effect. A second execution returns
+// a different UUID.
 func prepareStaging(r *caseRun) *preparedRequest {
 	return &preparedRequest{mutation: mutation{request: stageRequest(r.CreateNamespace(nil))}}
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/onceberg/onceberg/generated"
 )
 
-// CheckRetriesOnOtherNodes sends each mutation with a key to each of the session's nodes, and undoes its effect.
-// All other nodes must then replay its retry.
+// CheckRetriesOnOtherNodes sends each mutation with a key to each of the session's nodes and undoes
+// its effect. Every other node must then replay the retry.
 func CheckRetriesOnOtherNodes(session *runner.Session) error {
 	return checkRetries(session, func() error { return nil }, func(first, node *rest.Client) string {
 		if node == first {
@@ -22,8 +22,9 @@ func CheckRetriesOnOtherNodes(session *runner.Session) error {
 	})
 }
 
-// CheckRetriesAfterRestart sends each mutation with a key to each of the session's nodes, and undoes its effect. After the
-// call of restart, the catalog must be unchanged, and each node must replay the retries of its own requests.
+// CheckRetriesAfterRestart sends each mutation with a key to each of the session's nodes and undoes
+// its effect. After restart returns, the catalog must be unchanged, and each node must replay the
+// retries of the requests that it served.
 func CheckRetriesAfterRestart(session *runner.Session, restart func() error) error {
 	return checkRetries(session, restart, func(first, node *rest.Client) string {
 		if node != first {
@@ -33,8 +34,9 @@ func CheckRetriesAfterRestart(session *runner.Session, restart func() error) err
 	})
 }
 
-// checkRetries calls change between the first attempts and their retries. describe returns the circumstances of a retry
-// on a node, or "" to omit that retry. The result is the worst of all retries, so the order of the nodes does not change it.
+// checkRetries calls change between the first attempts and their retries. describe returns a phrase
+// describing a retry on a node, or "" to skip that retry. The result is the worst of all retries,
+// so it doesn't depend on the order of the nodes.
 func checkRetries(session *runner.Session, change func() error, describe func(first, node *rest.Client) string) (worst error) {
 	if session.Client.Config.Lifetime == nil && !session.Options.All {
 		return runner.Skipf(needsAll)
@@ -92,14 +94,14 @@ func (r *caseRun) checkUndoneRetry(f undoneAttempt, when string) error {
 	return nil
 }
 
-// undoneAttempt is a first attempt whose effect was undone, with all requests for it.
+// undoneAttempt is a first attempt whose effect was undone, along with its requests.
 type undoneAttempt struct {
 	*firstAttempt
 	node  *rest.Client
 	calls []rest.Call
 }
 
-// sendAndUndoAll sends a first attempt of each mutation that works on a node, and undoes its effect.
+// sendAndUndoAll sends a first attempt of each mutation that works on node, and undoes its effect.
 func (r *caseRun) sendAndUndoAll(node *rest.Client) (attempts []undoneAttempt, err error) {
 	r.Client, r.suite = node, NewSuite()
 	for _, op := range generated.Operations {

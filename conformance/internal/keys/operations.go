@@ -18,21 +18,21 @@ type mutation struct {
 // preparedRequest is a mutation that the server can execute, with variants for the cases.
 type preparedRequest struct {
 	mutation
-	// undo reverts the effect with requests of its own. The mutation can then have its effect
-	// again. If the mutation was refused or has changed nothing, undo removes the reason for that.
-	// Nil if the effect is not visible.
+	// undo sends requests that revert the mutation, so that it could take effect again. If the
+	// mutation was rejected or changed nothing, undo removes the reason instead. Nil if the effect
+	// is not visible.
 	undo func()
-	// addsFiles is true if a client deletes data files after a refusal of the request.
+	// addsFiles is true if a client would delete its data files when the request is rejected.
 	addsFiles bool
-	// otherBody returns a request of the same operation with a different body or query, and
-	// otherResource a request with a different path. Nil if such a request is not possible.
+	// otherBody returns a request for the same operation with a different body or query, and
+	// otherResource one with a different path. Each is nil if there is no such request.
 	otherBody, otherResource func() mutation
 	// rejected returns a request that fails until fix is called. Optional.
 	rejected func() (m mutation, fix func())
 }
 
-// preparations contains a function for each operationId. It creates the objects that the operation needs,
-// and returns the request. fetchScanTasks is missing, because only a plan with many data files has tasks.
+// preparations maps each operationId to a function that creates the objects it needs and returns
+// its request. fetchScanTasks is omitted, because only a plan with many data files has tasks.
 var preparations = map[string]func(*caseRun) *preparedRequest{
 	"createNamespace":  prepareCreateNamespace,
 	"dropNamespace":    prepareDropNamespace,
@@ -57,7 +57,7 @@ var preparations = map[string]func(*caseRun) *preparedRequest{
 	"cancelPlanning": prepareCancelPlanning,
 }
 
-// newSender returns a function that sends the requests in order. If a request fails, the case is inconclusive.
+// newSender returns a function that sends the requests in order with SendOrSetError.
 func (r *caseRun) newSender(requests ...rest.Request) func() {
 	return func() {
 		for _, q := range requests {
@@ -170,7 +170,7 @@ func (r *caseRun) prepareRegister(k rest.Kind) *preparedRequest {
 	})
 }
 
-// prepareRemoval prepares a request that removes o from the catalog, and that the request restore undoes.
+// prepareRemoval prepares a request that removes o from the catalog. The restore request undoes it.
 func (r *caseRun) prepareRemoval(o object, remove func(object) rest.Request, restore rest.Request) *preparedRequest {
 	removal := func(name string) mutation {
 		target := object{kind: o.kind, namespace: o.namespace, name: name}

@@ -12,7 +12,7 @@ import (
 
 const (
 	clockSkew = time.Minute
-	// skewPause is the age of a key at its last retry. By the time in the key, it is still from the future.
+	// skewPause is a key's age at its last retry, when its timestamp is still in the future.
 	skewPause = 2 * time.Second
 )
 
@@ -29,10 +29,10 @@ func testClockAhead(r *caseRun) error {
 	return err
 }
 
-// checkOvertakenRetries appends a snapshot with a key, appends a second snapshot as another client would, and retries
-// the first commit after each pause. The clock of the first client is ahead by skew.
+// checkOvertakenRetries appends a snapshot with a key, appends a second one as another client
+// would, and retries the first commit after each pause. The first client's clock is ahead by skew.
 //
-// A server can use the time in a key to guess that the key is new. These retries defeat such a guess.
+// These retries catch servers that use a key's timestamp to guess that the key is new.
 func (r *caseRun) checkOvertakenRetries(skew time.Duration, pauses ...time.Duration) error {
 	if r.Client.Config.Lifetime == nil && !r.Options.All {
 		return runner.Skipf(needsAll)
@@ -100,7 +100,7 @@ func (r *caseRun) newAppend(table object, n int) mutation {
 		map[string]any{"type": "assert-ref-snapshot-id", "ref": "main", "snapshot-id": snapshot["parent-snapshot-id"]}))
 }
 
-// newKeyAt returns a valid key of a client whose clock shows the time.
+// newKeyAt returns a valid key with the given timestamp.
 func newKeyAt(now time.Time) string {
 	millis := fmt.Sprintf("%012x", now.UnixMilli())
 	return millis[:8] + "-" + millis[8:] + newKey()[13:]

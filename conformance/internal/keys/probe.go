@@ -11,15 +11,15 @@ import (
 	"github.com/onceberg/onceberg/generated"
 )
 
-// probe is the result of a test before the first case of an operation. It shows whether the operation
-// works without a key, and whether the server ignores the key.
+// probe is the result of a preliminary check that runs before an operation's first case. It shows
+// whether the operation works without a key, and whether the server ignores the key.
 type probe struct {
 	// err explains why the operation fails even without a key. It is nil if the operation works.
 	err error
-	// partialEffect describes the change if a refused request has changed the catalog. Otherwise it is "".
+	// partialEffect describes the change that a rejected request made to the catalog, or is "".
 	partialEffect string
-	calls         []rest.Call // that show partialEffect
-	// acceptsKey is true if the usual request of the operation succeeds with a key.
+	calls         []rest.Call // evidence for partialEffect
+	// acceptsKey is true if the operation's ordinary request succeeds with a key.
 	acceptsKey bool
 	// ignoresKey is true if the server executes a retry again.
 	ignoresKey bool
@@ -27,13 +27,13 @@ type probe struct {
 	isStuck bool
 }
 
-// probeConnections is the number of further connections on which a probe retries its request.
+// probeConnections is the number of additional connections on which a probe retries its request.
 const probeConnections = 3
 
-// maxProbes limits the probes of an operation on a server that stays busy.
+// maxProbes limits how often an operation is probed on a server that stays busy.
 const maxProbes = 3
 
-// sharedProbe has the last probe of an operation, for all its cases.
+// sharedProbe caches an operation's latest probe for all of its cases.
 type sharedProbe struct {
 	mu   sync.Mutex
 	runs int
@@ -43,7 +43,8 @@ type sharedProbe struct {
 	plainRetryCause runner.Cause
 }
 
-// probeOperation returns the probe of an operation. A later call sends requests only if the server was busy before.
+// probeOperation returns an operation's probe. It probes again only if the previous probe hit a
+// transient error.
 func (r *caseRun) probeOperation(operationID string) probe {
 	shared := r.suite.probes[operationID]
 	shared.mu.Lock()
@@ -73,7 +74,7 @@ func (r *caseRun) runProbe(operationID string, number int) (p probe) {
 	return p
 }
 
-// isTransient reports whether the reason for an outcome can be gone in the next run.
+// isTransient reports whether the cause of an outcome may be gone by the next run.
 func isTransient(err error) bool {
 	return slices.Contains(runner.NewResult("", err).Symptoms, runner.Transient)
 }
@@ -105,8 +106,8 @@ func (p *probe) sendWithoutKey(r *caseRun) {
 	}
 }
 
-// retryWithKey sends a request with a key, and then its retry. It sets ignoresKey if the server executes
-// the retry.
+// retryWithKey sends a request with a key, and then its retry. It sets ignoresKey if the server
+// executes the retry.
 func (p *probe) retryWithKey(r *caseRun) {
 	prepared, err := r.prepare()
 	if err != nil {
@@ -131,7 +132,7 @@ func (p *probe) retryWithKey(r *caseRun) {
 	case retry.OK():
 		isSometimesExecuted = r.isExecutedAgain(f, probeConnections)
 	case retry.Refused() && !retry.IsCallerSpecific():
-		// The server has executed the retry if it refuses the request without a key in the same way.
+		// If the request is rejected the same way without a key, the retry was executed.
 		p.ignoresKey = rest.Difference(retry, r.Send(prepared.request, compareWithoutKey)) == ""
 	}
 
@@ -144,7 +145,8 @@ func (p *probe) retryWithKey(r *caseRun) {
 	}
 }
 
-// problem explains why the operation fails even without a key. It returns "" if the operation works or is skipped.
+// problem explains why the operation fails even without a key. It returns "" if the operation works
+// or was skipped.
 func (p *probe) problem() string {
 	if runner.NewResult("", p.err).Status != runner.Inconclusive {
 		return ""
@@ -152,8 +154,7 @@ func (p *probe) problem() string {
 	return runner.MaskNamespaces(p.err.Error())
 }
 
-// findHonoringOperation returns the first of the operations for which the server does not ignore
-// keys, or "".
+// findHonoringOperation returns the first of the operations that works and honors keys, or "".
 func (r *caseRun) findHonoringOperation(operationIDs ...string) string {
 	for _, id := range operationIDs {
 		if r.RequireAdvertised(id) == nil {
@@ -169,14 +170,16 @@ func (r *caseRun) findHonoringOperation(operationIDs ...string) string {
 	return ""
 }
 
-// selectOperation is findHonoringOperation for a server-wide case. It makes the result the case's operation.
+// selectOperation is like findHonoringOperation, but also makes the result the operation of a
+// server-wide case.
 func (r *caseRun) selectOperation(operationIDs ...string) string {
 	id := r.findHonoringOperation(operationIDs...)
 	r.operation = generated.FindOperation(id)
 	return id
 }
 
-// runDefinition runs a case. If the operation fails even without a key, it returns that error instead.
+// runDefinition runs a case, unless the operation fails even without a key, in which case it
+// returns that error.
 func (r *caseRun) runDefinition(d *definition) error {
 	if r.operation != nil {
 		p := r.probeOperation(r.operation.ID)
@@ -197,7 +200,8 @@ func (r *caseRun) runDefinition(d *definition) error {
 	}
 	err := r.assignCause(r.explainStall(d.run(r)), d.cause)
 	if len(r.Calls) == 0 && runner.NewResult("", err).Status == runner.Fail {
-		r.SendOnce(r.Client.ConfigRequest(), rest.SendOptions{}) // the finding is about the configuration, and needs a request
+		// The finding is about the configuration, and needs a request as evidence.
+		r.SendOnce(r.Client.ConfigRequest(), rest.SendOptions{})
 	}
 	return runner.MarkByDefault(err, rest.LastResponse(r.Calls))
 }

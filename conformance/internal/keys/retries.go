@@ -15,11 +15,12 @@ import (
 	"github.com/onceberg/onceberg/internal/wait"
 )
 
-// disconnectPause is the time between the disconnect and the retry. The first request must arrive
-// before the retry.
+// disconnectPause is the delay between the disconnect and the retry, which lets the first request
+// arrive first.
 const disconnectPause = 100 * time.Millisecond
 
-// likeFirst describes the right response to a retry. It names the status only if that is wrong.
+// likeFirst describes the expected response to a retry. It mentions the status only if the retry's
+// differs.
 func likeFirst(first, retry rest.Response) string {
 	if retry.Status == first.Status {
 		return "the content of the first response"
@@ -42,8 +43,8 @@ type firstAttempt struct {
 
 	// Events set these fields.
 	isUndone        bool
-	isOutdated      bool // the catalog has changed since the response, so a replay may have another body
-	staysAuthorized bool // a 403 for the retry is a failure, even if the request also gets it without a key
+	isOutdated      bool // the catalog has since changed, so a replay's body may differ
+	staysAuthorized bool // a 403 on retry is a failure, even if it also occurs without a key
 	retryOptions    rest.SendOptions
 }
 
@@ -93,7 +94,8 @@ func (r *caseRun) sendFirstAttempt(p *preparedRequest) (*firstAttempt, error) {
 	return f, r.Err
 }
 
-// rejectionHarm returns the harm of a 4xx for a request that was applied. After a commit, the client deletes its files.
+// rejectionHarm returns the harm of a 4xx for a request that was applied. For a commit, the client
+// would delete its files.
 func (r *caseRun) rejectionHarm(got rest.Response) runner.Harm {
 	if got.Err != nil {
 		return runner.RefusedRequest // without a response, the client keeps its files
@@ -104,9 +106,9 @@ func (r *caseRun) rejectionHarm(got rest.Response) runner.Harm {
 	return runner.WrongStatus
 }
 
-// explainKeyFailure returns the error for a request that failed with a new key. It repeats the request
-// without a key. If that succeeds, the case replay fails, and all other cases are skipped. The case no-change fails
-// if only its own requests have this problem.
+// explainKeyFailure returns the outcome for a request that failed with a new key, after repeating
+// it without one. If that succeeds, the "replay" case fails and other cases are skipped, except
+// that "no-change" fails if only its own requests have the problem.
 func (r *caseRun) explainKeyFailure(q rest.Request, got rest.Response) error {
 	if errors.Is(got.Err, runner.ErrBusy) {
 		return got.Err // explainStall handles this
@@ -137,8 +139,8 @@ func checkUnchanged(m mutation, want catalogState, label string, got rest.Respon
 	return nil
 }
 
-// checkRetry sends the request again with its key. It returns a failure if the retry has an effect, or
-// if the responses are not equivalent.
+// checkRetry sends the request again with its key. It returns a failure if the retry has an effect,
+// or if the responses are not equivalent.
 func (r *caseRun) checkRetry(f *firstAttempt, label string) error {
 	_, err := r.sendRetry(f, label)
 	if err != nil && r.hasOutlived(f) {
@@ -153,7 +155,7 @@ func (r *caseRun) hasOutlived(f *firstAttempt) bool {
 	return lifetime > 0 && time.Since(f.started) >= lifetime
 }
 
-// sendRetry is checkRetry that also returns the response.
+// sendRetry is like checkRetry, but also returns the response and doesn't allow for key expiry.
 func (r *caseRun) sendRetry(f *firstAttempt, label string) (rest.Response, error) {
 	options := f.retryOptions
 	options.Keys = []string{f.key}
@@ -181,7 +183,7 @@ func (r *caseRun) checkEquivalent(f *firstAttempt, label string, got rest.Respon
 		}
 		return nil
 	}
-	if f.isOutdated { // the specification allows a body with the newer state
+	if f.isOutdated { // the spec allows the body to show the newer state
 		if got.Status == f.response.Status {
 			return nil
 		}
@@ -203,11 +205,12 @@ func (r *caseRun) checkEquivalent(f *firstAttempt, label string, got rest.Respon
 	return nil
 }
 
-// causeOfDifference returns the cause of a retry's different response, or "" if it depends on the case.
+// causeOfDifference returns the cause of a retry's differing response, or "" if that depends on the
+// case.
 func causeOfDifference(first, retry rest.Response) runner.Cause {
 	for _, id := range [][]string{{"metadata", "table-uuid"}, {"plan-id"}} {
 		if other := retry.Field(id...); other != "" && other != first.Field(id...) {
-			return runner.SecondEffect // of a request that changes nothing visible, such as a staged creation
+			return runner.SecondEffect // of a request with no visible effect, such as a staged create
 		}
 	}
 	if first.OK() && retry.OK() || retry.Err == nil && first.Status == retry.Status && retry.ErrorType() == "" {
@@ -252,7 +255,7 @@ func (r *caseRun) isReloadOf(m mutation, original, reload rest.Response) bool {
 		r.isReload(m, original, reload)
 }
 
-// isSubset reports whether two JSON values are equal, apart from members that only whole has.
+// isSubset reports whether two JSON values are equal, ignoring fields that only whole has.
 func isSubset(name string, part, whole any) bool {
 	fields := rest.AsObject(part)
 	if fields == nil {
@@ -345,8 +348,8 @@ func testRetryAfterDisconnect(r *caseRun, p *preparedRequest) error {
 	return r.checkRetry(&firstAttempt{preparedRequest: p, key: key, started: started, response: got, after: after}, "the second retry")
 }
 
-// testRetryAfterUndo undoes the change of a request, and checks that a retry does not repeat the change. It also
-// checks that the server executes the same request with a new key.
+// testRetryAfterUndo undoes a request's change and checks that a retry doesn't reapply it. It also
+// checks that the same request is executed when sent with a new key.
 func testRetryAfterUndo(r *caseRun, f *firstAttempt) error {
 	if err := undone.test(r, f); err != nil {
 		return err
@@ -421,7 +424,7 @@ func testConcurrent(r *caseRun, p *preparedRequest) error {
 	return nil
 }
 
-// explainConflict explains the danger of the response 409 to a commit. It returns "" for other responses.
+// explainConflict explains why a 409 is dangerous for a commit. It returns "" for other responses.
 func (r *caseRun) explainConflict(got rest.Response) string {
 	if !r.operation.StateUnknown || got.Status != http.StatusConflict {
 		return ""
@@ -430,7 +433,7 @@ func (r *caseRun) explainConflict(got rest.Response) string {
 		"Wait for the first attempt, or return 503 with Retry-After"
 }
 
-// formatResponses lists the different responses, each with its number of occurrences.
+// formatResponses lists the distinct responses with their counts.
 func formatResponses(responses []rest.Response) string {
 	counts := map[string]int{}
 	for _, r := range responses {

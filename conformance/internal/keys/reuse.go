@@ -14,8 +14,8 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
-// checkReuse sends a different request with the key of the first request. It returns a failure unless the
-// server refuses the request, keeps the first response secret, and still replays it to a retry.
+// checkReuse sends a different request with the first request's key. The server must reject it
+// without revealing the first response, and must still replay that response to a retry.
 func (r *caseRun) checkReuse(f *firstAttempt, other mutation, label string) error {
 	before := other.readState()
 	got := r.Send(other.request, rest.WithKey(f.key))
@@ -38,8 +38,8 @@ func (r *caseRun) checkReuse(f *firstAttempt, other mutation, label string) erro
 	return r.checkRetry(f, "the retry of the original request, after its key was reused,")
 }
 
-// revealedField returns the name of a field, such as "plan-id", whose value in the first response is
-// also in the other response. It returns "" if there is none.
+// revealedField returns the name of a field, such as "plan-id", whose value from the first response
+// appears in other, or "" if there is none.
 func (f *firstAttempt) revealedField(other rest.Response) string {
 	for _, path := range [][]string{{"metadata-location"}, {"metadata", "table-uuid"}, {"metadata", "view-uuid"}, {"plan-id"}} {
 		if text := f.response.Field(path...); text != "" && bytes.Contains(other.Body, []byte(text)) {
@@ -76,9 +76,9 @@ func testOtherBody(r *caseRun, f *firstAttempt) error {
 	return r.checkReuse(f, f.otherBody(), "a request with the same key but a different body or query")
 }
 
-// testOtherPrincipal sends a request, undoes its effect, and sends the same request with the same key
-// as a second principal. The server may refuse the second request, or execute it because each
-// principal has its own keys. It must not replay the first response.
+// testOtherPrincipal sends a request, undoes its effect, and resends it with the same key as a
+// second principal. The server may reject the second request, or execute it if keys are scoped per
+// principal, but must not replay the first response.
 func testOtherPrincipal(r *caseRun) error {
 	if !r.Client.Target.HasSecondPrincipal() {
 		return runner.SkipForOptions("needs --second-token or --second-credential")
@@ -102,7 +102,8 @@ func testOtherPrincipal(r *caseRun) error {
 	case !got.OK() && !got.Refused():
 		return runner.Failf("the second principal's request got %v instead of a 4xx", got).Wantf("4xx")
 	}
-	// The response to an executed request describes the same table, so it can have the same values.
+	// If the request was executed, its response describes the same table and may legitimately
+	// contain the same values.
 	if name := f.revealedField(got); name != "" && !got.OK() {
 		return runner.WrongData.Failf("the error for the second principal reveals the %s from the first response", name).
 			Because(runner.UncheckedReuse).About(got).Wantf("a response without that %s", name)
@@ -168,7 +169,7 @@ func testMalformedKeys(r *caseRun, p *preparedRequest) error {
 	before := p.readState()
 	for _, m := range malformedKeys {
 		if m.otherVersion && p.state == nil {
-			continue // DuckDB sends version 4 for scan planning, where a second execution is harmless
+			continue // DuckDB sends UUIDv4s for scan planning, which is harmless to repeat
 		}
 		got := r.Send(p.request, rest.SendOptions{Keys: strings.Split(m.change(newKey()), "\n"), Note: m.name})
 		after := p.readState()

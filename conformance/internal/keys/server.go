@@ -71,8 +71,7 @@ func testLifetimeForJava(r *caseRun) error {
 	return nil
 }
 
-// sendToHonoringOperation sends a request with a new key to an operation for which the server does
-// not ignore keys.
+// sendToHonoringOperation sends a request with a new key to an operation that honors keys.
 func (r *caseRun) sendToHonoringOperation() (*firstAttempt, error) {
 	if err := r.RequireAdvertised("createNamespace", "loadNamespaceMetadata"); err != nil {
 		return nil, err
@@ -85,7 +84,7 @@ func (r *caseRun) sendToHonoringOperation() (*firstAttempt, error) {
 	return r.prepareAndSend()
 }
 
-// testLifetimeEnd sends a retry after 90% of the key's lifetime, and another retry after its end.
+// testLifetimeEnd retries once after 90% of the key lifetime, and again after the key expires.
 func testLifetimeEnd(r *caseRun) error {
 	lifetime := r.Client.Config.KeyLifetime()
 	switch {
@@ -144,8 +143,8 @@ func testRetryAfterManyCommits(r *caseRun) error {
 	return err
 }
 
-// testReadsIgnoreKeys checks that reads ignore valid and invalid keys, and that a key is still unused
-// after a read.
+// testReadsIgnoreKeys checks that reads ignore valid and invalid keys, and that a key is still
+// unused after a read.
 func testReadsIgnoreKeys(r *caseRun) error {
 	if err := r.RequireAdvertised("createNamespace", "updateProperties", "loadNamespaceMetadata"); err != nil {
 		return err
@@ -219,7 +218,7 @@ func testErrorFormat(r *caseRun, f *firstAttempt) error {
 	for label, key := range map[string]string{"a malformed key": "invalid", "a reused key": f.key} {
 		got := r.Send(other, rest.WithKey(key))
 		if !got.Refused() {
-			continue // the cases malformed-key and other-body report this
+			continue // reported by the malformed-key and other-body cases
 		}
 		rejections++
 		if got.Field("error", "type") == "" || got.Field("error", "message") == "" || fmt.Sprint(got.Value("error", "code")) != fmt.Sprint(got.Status) {

@@ -13,10 +13,12 @@ import (
 )
 
 // A request stalls if the server keeps asking for a retry until Options.RetryTimeout expires. This
-// file decides whether the server was busy, which proves nothing, or whether only that key is stuck.
+// file decides whether the server was busy, which proves nothing, or whether only that key is
+// stuck.
 
 const (
-	// A key is stuck if it stays busy while minFreshKeys of up to maxFreshKeys new keys get a response.
+	// A key is stuck if it stays busy while minFreshKeys of up to maxFreshKeys new keys get a
+	// response.
 	minFreshKeys = 3
 	maxFreshKeys = 5
 	// shortRetryTimeout applies once a key has stayed stuck for the full timeout. The run fails
@@ -116,8 +118,8 @@ func (r *caseRun) Send(q rest.Request, o rest.SendOptions) rest.Response {
 }
 
 // explainStall returns the outcome of a check that returned err. If one of its requests stalled
-// because of its key, the result is a failure, and otherwise err. Fresh keys execute the request, so
-// the check must have finished reading the catalog's state.
+// because of its key, the result is a failure, and otherwise err. Fresh keys execute the request,
+// so the check must have finished reading the catalog's state.
 func (r *caseRun) explainStall(err error) error {
 	stalled := r.log.stalled
 	r.log.stalled = nil
@@ -128,7 +130,8 @@ func (r *caseRun) explainStall(err error) error {
 	got.Err = nil
 	history := r.log.update(stalled.Options, nil)
 	isCompleted := !history.completed.IsZero()
-	// A gateway that loses its connection to the server sends a 503 of its own, not in Iceberg's format.
+	// A gateway that loses its connection to the server sends a 503 of its own, not in Iceberg's
+	// format.
 	isFromGateway := history.first.ErrorType() == "" && rest.Difference(history.first, got) != ""
 	switch {
 	case r.Options.RetryTimeout <= rest.MinPause && (isCompleted || got.Status != http.StatusServiceUnavailable):
@@ -190,7 +193,8 @@ func (r *caseRun) checkErrorNotStored(got rest.Response) error {
 	return nil
 }
 
-// isStuck reports whether a stalled request stays busy while the server processes it with other keys.
+// isStuck reports whether a stalled request stays busy while the server processes it with other
+// keys.
 func (r *caseRun) isStuck(stalled rest.Call, history keyHistory) bool {
 	// Concurrent duplicates start waiting before the first attempt completes.
 	if !history.completed.IsZero() && wait.For(r.Ctx, r.retryTimeout(history)-time.Since(history.completed)) != nil {

@@ -28,7 +28,7 @@ func (s catalogState) equal(other catalogState) bool {
 	return s.commits == other.commits && maps.EqualFunc(s.objects, other.objects, maps.Equal)
 }
 
-// join returns the state of the objects of both states, with an unknown number of commits.
+// join merges two states. The result's commit count is unknown.
 func (s catalogState) join(other catalogState) catalogState {
 	objects := map[string]map[string]string{}
 	maps.Copy(objects, s.objects)

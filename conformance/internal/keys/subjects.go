@@ -4,7 +4,8 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 )
 
-// subject is the namespace, table or view that a mutation concerns. Events change it as another client would.
+// subject is the namespace, table or view that a mutation targets. Events modify it as another
+// client would.
 type subject interface {
 	path() string
 	createRequest(properties map[string]string) rest.Request
@@ -16,7 +17,8 @@ type subject interface {
 // otherClientProperty is a property that only another client sets.
 const otherClientProperty = rest.CounterProperty
 
-// otherClientProperties returns the properties that another client sets. A second execution of an update changes one of them.
+// otherClientProperties returns the properties that another client sets. Executing an update again
+// would overwrite one of them.
 func otherClientProperties(value string) map[string]string {
 	return map[string]string{"conform.step": "rival", otherClientProperty: value}
 }
@@ -56,7 +58,8 @@ func (o object) removeRequest(property string) rest.Request {
 
 func (o object) dropRequest() rest.Request { return o.kind.DropRequest(o.namespace, o.name) }
 
-// blindCommit returns a commit without requirements, so it also applies to a new object with the name of o.
+// blindCommit returns a commit without requirements, which therefore also applies to a new object
+// with o's name.
 func (o object) blindCommit(update map[string]any) rest.Request {
 	return rest.Post(o.path(), map[string]any{"identifier": o.identifier(), "requirements": []any{}, "updates": []any{update}})
 }

@@ -1,4 +1,8 @@
-// Package keys contains the cases for the Idempotency-Key header.
+// Package keys contains the conformance cases for the Idempotency-Key header.
+//
+// Start with definitions.go, which lists the cases. operations.go prepares the request for each
+// operation, and crossing.go combines kinds of first attempts with the events that can precede a
+// retry.
 package keys
 
 import (
@@ -18,15 +22,15 @@ const (
 	needsAll   = "needs --all, because " + noLifetime
 )
 
-// Suite contains the state that the cases of one run share.
+// Suite holds the state shared by the cases of one run.
 type Suite struct {
-	// Pause is the shortest time before a late retry. Set it before the run.
+	// Pause is the minimum delay before a late retry. It must be set before the run.
 	Pause time.Duration
 
 	probes map[string]*sharedProbe // by operationId
 
-	hasStuckKey     atomic.Bool // a case has proven that a key stays busy forever
-	hasUnsharedKeys atomic.Bool // a probe has found a retry that is executed only on a new connection
+	hasStuckKey     atomic.Bool // a case proved that a key stays busy forever
+	hasUnsharedKeys atomic.Bool // a probe saw a retry executed only on a new connection
 }
 
 // NewSuite returns a suite for one run.
@@ -38,7 +42,7 @@ func NewSuite() *Suite {
 	return s
 }
 
-// Descriptions describes all cases, in the order of the report.
+// Descriptions describes all cases in report order.
 func Descriptions() []runner.Description {
 	return rest.Map(definitions, func(d *definition) runner.Description { return d.Description })
 }
@@ -70,26 +74,28 @@ func (s *Suite) newCase(operation string, d *definition) runner.Case {
 	c.Pauses = d.ID == lateRetry
 	c.IsLong = d.ID == "forms" && (operation == "updateTable" || operation == "commitTransaction")
 	if operation == "createView" {
-		c.Level = runner.Quality // the specification does not declare the header there, but clients send it
+		c.Level = runner.Quality // the spec doesn't declare the header here, but clients send it
 	}
 	return c
 }
 
-// IgnoresKey reports, after the run, whether the server executes retries of the operation again.
+// IgnoresKey reports whether the server re-executes retries of the operation. Call it after the
+// run.
 func (s *Suite) IgnoresKey(operation string) bool {
 	return s.probes[operation].last.ignoresKey && !s.hasUnsharedKeys.Load()
 }
 
-// Problem explains, after the run, why the operation fails even without a key. It returns "" if the operation works.
+// Problem explains why the operation fails even without a key, or returns "" if it works. Call it
+// after the run.
 func (s *Suite) Problem(operation string) string { return s.probes[operation].last.problem() }
 
-// caseRun is the execution of a case for an operation.
+// caseRun holds the state of one case running against one operation.
 type caseRun struct {
 	*runner.Session
 	suite     *Suite
 	caseID    string
 	operation *runtime.Operation              // nil for a server-wide case until it selects an operation
-	form      func(*caseRun) *preparedRequest // replaces the usual request of the operation; optional
+	form      func(*caseRun) *preparedRequest // overrides the ordinary request; optional
 	log       keyLog
 	controls  int // calls of runControl, each of which needs its own namespaces
 	// usesAnyOperation is true if the case took whichever operation honors keys. The harm of its

@@ -9,7 +9,7 @@ import (
 
 const maxOutputLines = 3 // of a command, per finding
 
-// EngineReport is the content of a report about an engine. conformance.EngineReport describes the fields.
+// EngineReport is the renderable form of conformance.EngineReport, which documents the fields.
 type EngineReport struct {
 	Catalog, Command, Conclusion string
 	ExitCode                     int

@@ -12,14 +12,15 @@ import (
 )
 
 var (
-	// GitHub Actions executes a line that begins with "::". Any word can begin a line after wrapping.
+	// GitHub Actions treats a line starting with "::" as a command, and any word can start a line
+	// after wrapping.
 	lineCommand = regexp.MustCompile(`(^| )::`)
 	// GitHub Actions and Azure Pipelines execute "##[name]" and "##vso[name]" anywhere in a line.
 	inlineCommand = regexp.MustCompile(`##(\w*)\[`)
 )
 
-// Plain returns a text as one line without commands for a terminal or a CI. It writes characters that are not
-// printable as in Go, such as \x1b.
+// Plain returns text as a single line that neither a terminal nor a CI system will interpret as a
+// command. Unprintable characters are written as Go escapes, such as \x1b.
 func Plain(text string) string {
 	var out strings.Builder
 	for _, r := range text {
@@ -33,7 +34,7 @@ func Plain(text string) string {
 		}
 	}
 	line := out.String()
-	if strings.Contains(line, "::") { // much faster than the pattern
+	if strings.Contains(line, "::") { // much faster than the regexp
 		line = lineCommand.ReplaceAllString(line, `$1\::`)
 	}
 	if strings.Contains(line, "##") {
@@ -42,7 +43,7 @@ func Plain(text string) string {
 	return line
 }
 
-// PlainLines applies Plain to each line of a text.
+// PlainLines applies Plain to each line of text.
 func PlainLines(text string) string {
 	lines := strings.Split(text, "\n")
 	for i, line := range lines {
@@ -51,14 +52,14 @@ func PlainLines(text string) string {
 	return strings.Join(lines, "\n")
 }
 
-// codeSpan returns a text as code in Markdown. Backslashes would not be enough: GitHub also turns URLs, addresses and
-// @names into links.
+// codeSpan formats text as a Markdown code span. Backslash escapes wouldn't be enough, because
+// GitHub also autolinks URLs, email addresses and @mentions.
 func codeSpan(text string) string {
 	return "` " + strings.ReplaceAll(Plain(text), "`", "'") + " `"
 }
 
-// WriteJSON writes a value as indented JSON. Its strings keep their values, but escapes make the output safe for
-// a terminal and for the log of a CI.
+// WriteJSON writes value as indented JSON, with extra escapes that make the output safe for
+// terminals and CI logs without changing the decoded strings.
 func WriteJSON(w io.Writer, value any) error {
 	var text, out strings.Builder
 	encoder := json.NewEncoder(&text)

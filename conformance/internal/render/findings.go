@@ -8,19 +8,21 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
-// maxDetailed is the number of findings whose requests a summary shows. The HTML and JSON reports have all requests.
+// maxDetailed is the number of findings for which a summary shows requests. The HTML and JSON
+// reports show them all.
 const maxDetailed = 10
 
 // Blocks reports whether the result keeps the run from passing.
 func (r Result) Blocks() bool { return r.FailsRun || r.PreventsPass }
 
-// rank returns the position of a problem's kind in a report.
+// rank returns the sort position of the problem's category in a report.
 func (r Result) rank() int {
 	return slices.Index([]bool{r.FailsRun && !r.IsNewCase, r.FailsRun, r.PreventsPass, r.IsUnsteady, r.Known, true}, true)
 }
 
-// Problems returns the results with a problem. Problems that keep the run from passing come first, then known problems,
-// then quality findings. Each of these groups is sorted by harm and then by level, the worst first.
+// Problems returns the results that have a problem: first those that keep the run from passing,
+// then known problems, then quality findings. Each group is sorted by harm and then by level, worst
+// first.
 func (r *Report) Problems() []Result {
 	problems := filter(r.Results, Result.IsProblem)
 	slices.SortStableFunc(problems, func(a, b Result) int {
@@ -41,7 +43,7 @@ func Names(results []Result) (all []string) {
 	return all
 }
 
-// GroupBy returns the values with the same key together, in the order of each group's first value.
+// GroupBy groups values by key, with the groups in order of first appearance.
 func GroupBy[T any](values []T, key func(T) string) (groups [][]T) {
 	positions := map[string]int{}
 	for _, value := range values {
@@ -54,11 +56,12 @@ func GroupBy[T any](values []T, key func(T) string) (groups [][]T) {
 	return groups
 }
 
-// groupName returns a text such as "createTable/etag and 3 more".
+// groupName returns a label such as "createTable/etag and 3 more".
 func groupName(group []Result) string { return Note{Cases: Names(group)}.CaseNames() }
 
-// Detailed returns the names of the results whose requests belong in a log. One fault can fail hundreds of cases,
-// so these are the first different findings that keep the run from passing. With Options.Only, they are all findings.
+// Detailed returns the names of the results whose requests should be logged. One bug can fail
+// hundreds of cases, so only the first few distinct findings that keep the run from passing
+// qualify. With Options.Only, every finding does.
 func (r *Report) Detailed() map[string]bool {
 	detailed := map[string]bool{}
 	groups := r.Findings()
@@ -69,7 +72,7 @@ func (r *Report) Detailed() map[string]bool {
 	return detailed
 }
 
-// RootCauses returns Causes, unless they explain only problems of the baseline.
+// RootCauses returns Causes, or nil if they explain only problems listed in the baseline.
 func (r *Report) RootCauses() []string {
 	explains := func(result Result) bool { return result.Blocks() && result.HasRootCause }
 	if r.HasBaseline && r.ExitCode != exitInconclusive && !slices.ContainsFunc(r.Results, explains) {
@@ -81,13 +84,14 @@ func (r *Report) RootCauses() []string {
 // exitInconclusive is conformance.ExitInconclusive.
 const exitInconclusive = 2
 
-// section is a list with a title. Its length can be limited.
+// section is a titled list.
 type section struct {
 	title string
 	items []string
 }
 
-// limited returns a section with at most limit items. The last item then counts the omitted ones.
+// limited returns a section with at most limit items. If any are dropped, the last item says how
+// many.
 func limited(title string, items []string, limit int) section {
 	if len(items) > limit {
 		rest := fmt.Sprintf("… and %d more; --html FILE shows all", len(items)-limit+1)
@@ -115,7 +119,7 @@ func (r *Report) minorSections(limit int) (sections []section) {
 	return sections
 }
 
-// Totals returns the number of results of each kind, as a line.
+// Totals returns a line with the number of results of each kind.
 func (r *Report) Totals() string {
 	s, known := r.Summary, ""
 	if s.Known > 0 {
@@ -125,7 +129,7 @@ func (r *Report) Totals() string {
 		s.Pass, s.Fail, r.failureNote(), s.Quality, s.Inconclusive, known, s.Skipped, r.RoundedDuration())
 }
 
-// failureNote returns the part of the totals that explains why they have more failures than a grade has.
+// failureNote explains why the totals show more failures than a grade does, or returns "".
 func (r *Report) failureNote() string {
 	others := 0
 	for _, result := range r.Results {

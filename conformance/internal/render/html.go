@@ -18,7 +18,7 @@ var page = template.Must(template.ParseFS(pageFiles, "page/*.tmpl"))
 func (r *Report) WriteHTML(w io.Writer) error { return writePage(w, "report", r) }
 
 func writePage(w io.Writer, name string, data any) error {
-	var out bytes.Buffer // no incomplete page after an error
+	var out bytes.Buffer // buffer, so that an error leaves no partial page
 	if err := page.ExecuteTemplate(&out, name, data); err != nil {
 		return err
 	}
@@ -26,7 +26,7 @@ func writePage(w io.Writer, name string, data any) error {
 	return err
 }
 
-// Class returns the CSS class of the result. Each class has its own number in Summary.
+// Class returns the result's CSS class. Each class corresponds to a count in Summary.
 func (r Result) Class() string {
 	switch {
 	case r.Known:

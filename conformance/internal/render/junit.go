@@ -52,7 +52,7 @@ type junitDetails struct {
 func (r *Report) WriteJUnit(w io.Writer) error {
 	report := junitReport{Name: "conform " + r.Server, Time: seconds(r.Duration)}
 	if lines := r.SameErrorLines(); lines != nil {
-		suite := junitSuite{Name: sameErrorsTitle, Time: seconds(0)} // without tests, so the totals stay
+		suite := junitSuite{Name: sameErrorsTitle, Time: seconds(0)} // no tests, so the totals are unaffected
 		for _, line := range lines {
 			suite.Output += Plain(line) + "\n"
 		}
@@ -76,7 +76,7 @@ func (r *Report) WriteJUnit(w io.Writer) error {
 }
 
 func writeJUnit(w io.Writer, report junitReport, leftovers []string) error {
-	if len(leftovers) > 0 { // a suite without tests keeps the totals equal to those of the other formats
+	if len(leftovers) > 0 { // a suite with no tests keeps the totals in line with other formats
 		suite := junitSuite{Name: "clean-up", Time: seconds(0)}
 		for _, text := range leftovers {
 			suite.Output += "Not removed: " + Plain(text) + "\n"

@@ -6,11 +6,11 @@ import (
 	"strings"
 )
 
-// maxMarkdownItems limits each list that does not change the exit code.
+// maxMarkdownItems limits the length of lists that don't affect the exit code.
 const maxMarkdownItems = 20
 
-// WriteMarkdown writes a summary of the report as Markdown: the grades, the problems that keep the run from
-// passing, and then one line for each other problem.
+// WriteMarkdown writes a Markdown summary: the grades, the problems that keep the run from passing,
+// and one line for each remaining problem.
 func (r *Report) WriteMarkdown(w io.Writer) error {
 	var out strings.Builder
 	fmt.Fprintf(&out, "## %s\n\n**%s**\n\n%s\n\n| | result | failed cases | tested |\n|---|---|---|---|\n", r.Title, r.Conclusion, r.Totals())
@@ -62,8 +62,8 @@ func writeSections(out *strings.Builder, sections ...section) {
 // maxAnnotations is the number of errors that GitHub shows for a step.
 const maxAnnotations = 10
 
-// WriteAnnotations writes annotations for GitHub Actions: errors for the problems that keep the run from passing,
-// and a warning if the run could not remove all its objects.
+// WriteAnnotations writes GitHub Actions annotations: errors for the problems that keep the run
+// from passing, and a warning if cleanup left objects behind.
 func (r *Report) WriteAnnotations(w io.Writer) error {
 	var lines []string
 	add := func(kind, title, text string) {

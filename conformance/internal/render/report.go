@@ -1,7 +1,8 @@
-// Package render writes reports as text, Markdown, annotations, HTML, JSON and JUnit XML. It makes no judgments.
+// Package render writes reports as text, Markdown, annotations, HTML, JSON and JUnit XML. It only
+// formats verdicts, which package conformance computes. Start with Report.
 //
-// Any string of a report can come from the tested server. Each format keeps such strings from becoming markup,
-// commands of a terminal or commands of a CI.
+// Any string in a report may come from the server under test, so each format escapes strings to
+// keep them from being interpreted as markup, terminal control sequences or CI commands.
 package render
 
 import (
@@ -13,10 +14,11 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
-// Report is the content of a report about a server. conformance.Report describes most fields.
+// Report is the renderable form of conformance.Report, which documents most of the fields.
 type Report struct {
 	Title, Server string
-	// OwnCases is true if each operation has its own cases. Otherwise operations and cases form a matrix.
+	// OwnCases is true if each operation has its own cases, and false if operations and cases form
+	// a matrix.
 	OwnCases bool
 	// Advertised is a sentence about the features that the server advertises.
 	Advertised          string
@@ -36,7 +38,8 @@ type Report struct {
 	Interrupted         bool
 	Unreachable         string
 	HasBaseline         bool
-	// IsSelection is true if Options.Only has selected the cases. The text then shows all problems in full.
+	// IsSelection is true if the cases were selected with Options.Only, in which case the text
+	// report shows every problem in full.
 	IsSelection bool
 	// Hint is advice for a run whose cases could not be prepared, or "".
 	Hint string
@@ -47,19 +50,19 @@ type Report struct {
 // Summary contains the number of results of each kind.
 type Summary struct{ Pass, Fail, Known, Quality, Inconclusive, Skipped int }
 
-// Grade is the result of a group of cases. Line is the whole grade as one line.
+// Grade is the result for a group of cases. Line is the grade formatted as a single line.
 type Grade struct {
 	Name, Status, Coverage, Line string
 	Fail, Total                  int
 }
 
-// Note is the reason why cases are skipped, or a remark about cases that pass.
+// Note explains why cases were skipped, or remarks on passing cases.
 type Note struct {
 	Status, Finding string
 	Cases           []string // as OPERATION/CASE
 }
 
-// CaseNames returns the first case and the number of the others, such as "createTable/etag and 3 more".
+// CaseNames names the first case and counts the rest, as in "createTable/etag and 3 more".
 func (n Note) CaseNames() string {
 	if len(n.Cases) == 1 {
 		return n.Cases[0]
@@ -67,7 +70,7 @@ func (n Note) CaseNames() string {
 	return fmt.Sprintf("%s and %d more", n.Cases[0], len(n.Cases)-1)
 }
 
-// Operation is an operation of the spec.
+// Operation is an operation in the spec.
 type Operation struct {
 	ID, Method, Path string
 	Advertised       bool
@@ -81,9 +84,9 @@ type Result struct {
 	Known, FailsRun, PreventsPass bool
 	// HasRootCause is true if Report.Causes explains the result.
 	HasRootCause bool
-	// IsNewCase is true if a baseline that lists the passed cases does not have this case.
+	// IsNewCase is true if the baseline lists passing cases but has no entry for this one.
 	IsNewCase bool
-	// IsUnsteady is true for a race that is worse than in the baseline, but not in each repetition.
+	// IsUnsteady is true if a race case did worse than the baseline in only some repetitions.
 	IsUnsteady bool
 	// SavedSignature is conformance.Result.Signature.
 	SavedSignature string
@@ -112,7 +115,7 @@ func (r Result) Details() string {
 	return text.String() + r.Script("")
 }
 
-// Script returns the commands that repeat the finding, as indented lines of plain text.
+// Script returns the commands that reproduce the finding, as indented lines of plain text.
 func (r Result) Script(indent string) string {
 	var text strings.Builder
 	for _, command := range r.Commands {
@@ -166,5 +169,5 @@ func (r *Report) Groups() (groups []Group) {
 	return groups
 }
 
-// RoundedDuration returns the duration of the run in tenths of a second.
+// RoundedDuration returns the run's duration, rounded to a tenth of a second.
 func (r *Report) RoundedDuration() time.Duration { return r.Duration.Round(100 * time.Millisecond) }

@@ -10,7 +10,8 @@ import (
 
 const sameErrorsTitle = "Findings with the same status and error type"
 
-// SameError is a group of findings about responses with one status and one error type. It claims no common cause.
+// SameError groups findings whose responses have the same status and error type. It doesn't imply a
+// common cause.
 type SameError struct {
 	Status int      `json:"status"`
 	Type   string   `json:"type,omitempty"`
@@ -22,7 +23,7 @@ func (e SameError) String() string {
 	return fmt.Sprintf("%d %s in %d cases: %s", e.Status, cmp.Or(e.Type, "without an error type"), len(e.Cases), joinLimited(e.Cases, maxNames))
 }
 
-// errorKey is equal for the results of one SameError. It is "" for a result that can belong to none.
+// errorKey identifies the SameError that a result belongs to, or is "" if it can't belong to one.
 func (r Result) errorKey() string {
 	if r.ErrorStatus == 0 || !r.Blocks() || r.HasRootCause {
 		return ""
@@ -30,7 +31,8 @@ func (r Result) errorKey() string {
 	return fmt.Sprint(r.ErrorStatus, " ", r.ErrorType)
 }
 
-// SameErrors groups the problems that keep the run from passing, unless Causes explains them. The largest group is first.
+// SameErrors groups the problems that keep the run from passing and that Causes doesn't explain,
+// largest group first.
 func (r *Report) SameErrors() (all []SameError) {
 	for _, group := range GroupBy(r.Problems(), Result.errorKey) {
 		if first := group[0]; first.errorKey() != "" && len(group) > 1 {
@@ -44,7 +46,8 @@ func (r *Report) SameErrors() (all []SameError) {
 // SameErrorLines returns a line for each of SameErrors.
 func (r *Report) SameErrorLines() []string { return rest.Map(r.SameErrors(), SameError.String) }
 
-// selectDetailed reports for each group of findings whether a summary shows its requests. One example of each error is enough.
+// selectDetailed reports, for each group of findings, whether a summary should show its requests.
+// It picks only one example of each error.
 func selectDetailed(groups [][]Result) []bool {
 	isDetailed := make([]bool, len(groups))
 	var shown []string // the errorKey of each selected group

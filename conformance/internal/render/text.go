@@ -20,8 +20,8 @@ const (
 	maxLeftovers    = 5
 	maxNotes        = 20
 	maxNames        = 30 // of cases in a sentence
-	// maxPassedLines limits the text of a run that passes with a baseline. With the program's messages about
-	// its progress and its files, the output has at most 40 lines.
+	// maxPassedLines limits the report of a run that passes with a baseline, so that the output
+	// fits in 40 lines together with the command's progress and file messages.
 	maxPassedLines = 34
 )
 
@@ -44,7 +44,7 @@ func (r *Report) WriteText(w io.Writer) error {
 	r.writeTotals(&end)
 	end.WriteString("\n")
 	r.writeVerdict(&end, maxNames)
-	// A list with more than maxPassedLines items cannot fit, so the second attempt begins there.
+	// A list longer than maxPassedLines can't fit, so the second attempt starts at that limit.
 	for limit := maxItems; ; limit = min(limit-1, maxPassedLines) {
 		text := start.String() + r.formatLists(limit) + end.String()
 		if !r.HasBaseline || r.ExitCode != 0 || r.IsSelection || limit == 1 || strings.Count(text, "\n") <= maxPassedLines {
@@ -102,7 +102,8 @@ func formatSections(sections []section, linesPerItem int) string {
 			out.WriteString(s.title + "\n")
 		}
 		for _, item := range s.items {
-			// The name before the colon stays complete, because the reader needs it to find the case or the object.
+			// Never truncate the name before the colon, which the reader needs to find the case or
+			// object.
 			name, _, _ := strings.Cut(Plain(item), ": ")
 			if linesPerItem == 1 {
 				out.WriteString("  " + shorten(item, max(lineWidth-2, len(name)+lineWidth/4)) + "\n")
@@ -280,7 +281,7 @@ func writeExchanges(out *strings.Builder, exchanges []rest.Exchange) {
 	}
 }
 
-// shorten returns the first characters of a text, at most n, as plain text.
+// shorten converts text to plain text and truncates it to n characters.
 func shorten(text string, n int) string {
 	text = Plain(text)
 	if line := []rune(text); len(line) > n {
@@ -346,7 +347,7 @@ func (r *Report) writeTable(out *strings.Builder) {
 	}
 }
 
-// WriteCases writes a list of cases as text. untested contains the reason for each operation without a case.
+// WriteCases lists cases as text. untested maps each operation that has no cases to the reason.
 func WriteCases(w io.Writer, cases []runner.Description, untested map[string]string) error {
 	var out strings.Builder
 	for i, c := range cases {

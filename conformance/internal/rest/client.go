@@ -1,5 +1,7 @@
-// Package rest sends requests to an Iceberg REST server. It does not use the generated types, because the suites must
-// send invalid requests and read invalid responses.
+// Package rest is the conformance suites' HTTP client for Iceberg REST servers. It avoids the
+// generated types, because the suites must send invalid requests and read invalid responses.
+//
+// Start with Connect and Client.Send. Commands turns recorded calls into a curl script.
 package rest
 
 import (
@@ -37,7 +39,7 @@ type Target struct {
 	BaseLocation                            string
 }
 
-// Limits contains the time limits of a Client, and the number of its idle connections.
+// Limits holds a Client's timeouts and its maximum number of idle connections.
 type Limits struct {
 	Timeout, WaitReady time.Duration
 	Connections        int
@@ -47,7 +49,8 @@ type Limits struct {
 type Client struct {
 	Target Target
 	URL    string // without /v1
-	// CatalogURL is the URL for operations with a prefix. It is URL, unless the configuration has moved them.
+	// CatalogURL is the base URL for operations that take a prefix. It equals URL unless the
+	// server's configuration redirects them.
 	CatalogURL string
 	Transport  *http.Transport
 	Config     Config
@@ -57,11 +60,11 @@ type Client struct {
 	first, second *principal
 }
 
-// Timeout returns the time limit for a response.
+// Timeout returns the response timeout.
 func (s *Client) Timeout() time.Duration { return s.timeout }
 
-// WithOwnConnections returns a client that shares no connection with s, so a balancer can send its requests to another
-// node. The caller closes the idle connections of its Transport.
+// WithOwnConnections returns a copy of s with its own connection pool, so that a load balancer may
+// route its requests to another node. The caller must close its Transport's idle connections.
 func (s *Client) WithOwnConnections() *Client {
 	other := *s
 	other.Transport = s.Transport.Clone()
@@ -74,14 +77,16 @@ type Request struct {
 	Body                any
 	NoPrefix            bool        // the operation has no prefix in its path
 	IfNoneMatch         string      // an ETag; optional
-	Header              http.Header // further headers; optional
-	UnitSeparator       bool        // keep %1F between the levels of a namespace, even if the server advertises another separator
+	Header              http.Header // additional headers; optional
+	// UnitSeparator keeps %1F between namespace levels, even if the server advertises a different
+	// separator.
+	UnitSeparator bool
 }
 
 // IsRead reports whether the method is GET or HEAD.
 func (r Request) IsRead() bool { return r.Method == http.MethodGet || r.Method == http.MethodHead }
 
-// RawBody is a Request.Body that is sent without encoding.
+// RawBody is a Request.Body that is sent verbatim.
 type RawBody string
 
 // EncodedBody returns the body as it is sent.
@@ -95,7 +100,7 @@ func (r Request) EncodedBody() []byte {
 	return EncodeJSON(r.Body)
 }
 
-// Operation returns the operation of the specification that the request calls, or nil.
+// Operation returns the spec operation that the request calls, or nil.
 func (r Request) Operation() *runtime.Operation {
 	path := "/v1/{prefix}" + r.Path
 	if r.NoPrefix {
@@ -109,7 +114,7 @@ func (r Request) Operation() *runtime.Operation {
 	return nil
 }
 
-// matchesPath reports whether a path fits a template, whose parameters are whole segments in braces.
+// matchesPath reports whether path matches template, whose parameters are whole segments in braces.
 func matchesPath(template, path string) bool {
 	if strings.Count(template, "/") != strings.Count(path, "/") {
 		return false
@@ -123,8 +128,9 @@ func matchesPath(template, path string) bool {
 	return true
 }
 
-// LacksFeature reports whether a response shows that the server lacks an optional feature of the request.
-// The spec names no status for a server without namespace properties, so any refusal of the body counts there.
+// LacksFeature reports whether got shows that the server doesn't support an optional feature used
+// by the request. The spec defines no status for unsupported namespace properties, so for those a
+// 400 or 422 counts too.
 func (r Request) LacksFeature(got Response) bool {
 	if got.Err != nil || r.Path != "/namespaces" || got.Status != http.StatusBadRequest && got.Status != http.StatusUnprocessableEntity {
 		return got.IsUnsupported()
@@ -132,7 +138,7 @@ func (r Request) LacksFeature(got Response) bool {
 	return r.HasMember("properties")
 }
 
-// HasMember reports whether the JSON body has a member that is not null.
+// HasMember reports whether the JSON body has a non-null field with the given name.
 func (r Request) HasMember(name string) bool {
 	return AsObject(DecodeJSON(r.EncodedBody()))[name] != nil
 }
@@ -142,7 +148,7 @@ type SendOptions struct {
 	Keys               []string // values of the Idempotency-Key header
 	SecondPrincipal    bool     // send the second token
 	InvalidCredentials bool     // send an invalid token or signature
-	Via                *Client  // replaces the client of a session; optional
+	Via                *Client  // overrides the session's client; optional
 	Disconnect         bool     // close the connection after sending the request
 	SameConnection     bool     // send a retry on an idle connection instead of a new one
 	Note               string   // for the report
@@ -151,7 +157,7 @@ type SendOptions struct {
 	ClockOffset time.Duration
 }
 
-// IsConcurrent reports whether the request is a part of a race.
+// IsConcurrent reports whether the request is part of a race.
 func (o SendOptions) IsConcurrent() bool { return strings.HasPrefix(o.Note, ConcurrentNote) }
 
 // WithKey returns the options for a request with a key.
@@ -180,7 +186,8 @@ func (s *Client) requestURL(r Request) string {
 	return s.CatalogURL + s.Path(r)
 }
 
-// Send sends a request. It repeats the request only with a new token, if the server rejects the old one.
+// Send sends a request. It retries only if the server rejects the token and a new one can be
+// requested.
 func (s *Client) Send(ctx context.Context, r Request, o SendOptions) (got Response) {
 	if o.InvalidCredentials {
 		return s.sendWithToken(ctx, r, o, invalidSecret)
@@ -207,10 +214,10 @@ func (s *Client) sendWithToken(ctx context.Context, r Request, o SendOptions, to
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
 	if o.Disconnect {
-		// net/http reuses a connection before it has delivered a response without a body. So closing a
-		// connection of the pool can end the previous or the next request on it.
+		// net/http returns a connection to the pool before delivering a bodiless response, so
+		// closing a pooled connection could abort the previous or next request on it.
 		s = s.WithNewConnections()
-		s.Transport.ResponseHeaderTimeout = time.Nanosecond // begins only after the whole request is sent
+		s.Transport.ResponseHeaderTimeout = time.Nanosecond // starts once the whole request is sent
 	}
 	httpRequest, err := s.newHTTPRequest(ctx, r, o, token)
 	if err != nil {

@@ -20,8 +20,7 @@ type Config struct {
 	Lifetime  any            `json:"idempotency-key-lifetime"`
 }
 
-// defaultEndpoints are the operations of a server that advertises no endpoints, as
-// listed in the specification.
+// defaultEndpoints is the spec's default for a server that advertises no endpoints.
 var defaultEndpoints = []string{
 	"GET /v1/{prefix}/namespaces",
 	"POST /v1/{prefix}/namespaces",
@@ -65,7 +64,8 @@ func (c Config) KeyLifetime() time.Duration {
 	return parsed.ToTimeDuration()
 }
 
-// Advertises reports whether the server lists the operation in its configuration. Each server has getConfig.
+// Advertises reports whether the server's configuration lists op. getConfig always counts as
+// advertised.
 func (s *Client) Advertises(op *runtime.Operation) bool {
 	endpoints := s.Config.Endpoints
 	if endpoints == nil {
@@ -85,5 +85,5 @@ func (s *Client) ConfigRequest() Request {
 	return r
 }
 
-// LifetimeField is the member of the configuration that contains the lifetime of keys.
+// LifetimeField is the configuration field that holds the key lifetime.
 const LifetimeField = "idempotency-key-lifetime"

@@ -18,7 +18,7 @@ import (
 	"github.com/onceberg/onceberg/internal/wait"
 )
 
-// unavailableError means that the server is not ready. The same request can succeed later.
+// unavailableError means that the server is not ready yet, so the request may succeed later.
 type unavailableError struct{ error }
 
 func (e unavailableError) Unwrap() error { return e.error }
@@ -27,16 +27,16 @@ type dialerKey struct{}
 
 type dialer = func(ctx context.Context, network, address string) (net.Conn, error)
 
-// WithDialer returns a context in which Connect returns a client that opens its connections with dial. A test can then
-// use a network in memory, and with it a fake clock.
+// WithDialer returns a context that makes Connect's client open its connections with dial. This
+// lets tests use an in-memory network, and therefore a fake clock.
 func WithDialer(ctx context.Context, dial dialer) context.Context {
 	return context.WithValue(ctx, dialerKey{}, dial)
 }
 
-// Connect gets the tokens and the configuration of the server. If the server is not ready, it repeats
-// the requests for Limits.WaitReady.
+// Connect fetches the tokens and the server's configuration. If the server is not ready, it keeps
+// trying for Limits.WaitReady.
 func Connect(ctx context.Context, target Target, o Limits) (*Client, error) {
-	proxy := httpproxy.FromEnvironment().ProxyFunc() // net/http reads the variables only once in a process
+	proxy := httpproxy.FromEnvironment().ProxyFunc() // net/http reads the environment only once per process
 	s := &Client{
 		Target: target, URL: strings.TrimSuffix(strings.TrimRight(target.URL, "/"), "/v1"), timeout: o.Timeout,
 		Transport: &http.Transport{
@@ -60,7 +60,8 @@ func Connect(ctx context.Context, target Target, o Limits) (*Client, error) {
 	}
 }
 
-// sendWithRetries calls send again for some seconds while the server is busy, and after a lost response.
+// sendWithRetries calls send, retrying with backoff while the server is busy, and on a new
+// connection after a lost response. The request must be safe to repeat.
 func (s *Client) sendWithRetries(ctx context.Context, send func(via *Client) Response) Response {
 	for n := 0; ; n++ {
 		got := send(s)
@@ -99,7 +100,7 @@ func (s *Client) connectOnce(ctx context.Context) error {
 	if err := s.checkNamespaces(ctx); err != nil || !s.Target.HasSecondPrincipal() {
 		return err
 	}
-	// Some servers do not check tokens for the configuration.
+	// Some servers don't authenticate the configuration request.
 	for _, r := range []Request{s.ConfigRequest(), listNamespaces} {
 		if got := s.Send(ctx, r, SendOptions{SecondPrincipal: true}); got.Status == http.StatusUnauthorized {
 			return fmt.Errorf("the server rejects the second token: %s %s: %v", r.Method, s.Path(r), got)
@@ -108,8 +109,9 @@ func (s *Client) connectOnce(ctx context.Context) error {
 	return nil
 }
 
-// selectCatalogURL sets CatalogURL. It follows an override of uri only if the catalog is missing at the URL of the
-// target: a server in a container or behind a proxy often advertises an address that the tester does not want.
+// selectCatalogURL sets CatalogURL. It follows a "uri" override only if the catalog isn't found at
+// the target URL, because a server in a container or behind a proxy often advertises an address
+// that the user doesn't want to test.
 func (s *Client) selectCatalogURL(ctx context.Context) {
 	s.CatalogURL = s.URL
 	uri, _ := s.Config.Overrides["uri"].(string)
@@ -122,8 +124,8 @@ func (s *Client) selectCatalogURL(ctx context.Context) {
 
 var listNamespaces = Get("/namespaces")
 
-// checkNamespaces lists the namespaces and reads the parent namespace. An error shows that the token,
-// the prefix or the parent namespace is missing or wrong.
+// checkNamespaces lists the namespaces and loads the parent namespace, to detect a missing or
+// incorrect token, prefix or parent namespace.
 func (s *Client) checkNamespaces(ctx context.Context) error {
 	reads := []Request{listNamespaces}
 	if parent := s.Target.ParentNamespace; parent != "" {
@@ -138,8 +140,8 @@ func (s *Client) checkNamespaces(ctx context.Context) error {
 	return nil
 }
 
-// connectError returns the error for a failed request of connect. It names the option that is
-// probably missing or wrong.
+// connectError returns the error for a request that failed during Connect, with a hint at the
+// option that is probably missing or wrong.
 func (s *Client) connectError(r Request, got Response) error {
 	err := fmt.Errorf("%s %s: %v", r.Method, s.requestURL(r), got)
 	var hint string
@@ -175,19 +177,21 @@ func (s *Client) connectError(r Request, got Response) error {
 	return err
 }
 
-// MeasureRoundTrip returns the time of a request for the configuration, with which a server has little work.
+// MeasureRoundTrip estimates network latency by timing a configuration request, which is cheap for
+// the server.
 func (s *Client) MeasureRoundTrip(ctx context.Context) time.Duration {
 	sent := time.Now()
 	s.Send(ctx, s.ConfigRequest(), SendOptions{})
 	return time.Since(sent)
 }
 
-// WaitUntilReady lists the namespaces until the server is able to respond, at most for the given time.
+// WaitUntilReady polls listNamespaces until the server can serve it or limit expires.
 func (s *Client) WaitUntilReady(ctx context.Context, limit time.Duration) error {
-	s.Transport.CloseIdleConnections() // a restart has broken them
+	s.Transport.CloseIdleConnections() // a restart breaks them
 	for deadline := time.Now().Add(limit); ; {
 		got := s.Send(ctx, listNamespaces, SendOptions{})
-		// A gateway without a node responds with 404, and so does a server that has not yet added its routes.
+		// A 404 can come from a gateway with no backend, or from a server that hasn't registered
+		// its routes yet.
 		lacksRoute := got.Status == http.StatusNotFound && s.Advertises(listNamespaces.Operation())
 		if got.Err == nil && got.Status < http.StatusInternalServerError && !lacksRoute || got.IsUnsupported() {
 			return nil
@@ -198,8 +202,8 @@ func (s *Client) WaitUntilReady(ctx context.Context, limit time.Duration) error 
 	}
 }
 
-// WaitForResponse requests the configuration until the server responds. After several requests without a response,
-// it returns the last error.
+// WaitForResponse polls the configuration endpoint until the server responds. After several
+// unanswered requests, it returns the last error.
 func (s *Client) WaitForResponse(ctx context.Context) error {
 	var last error
 	for range pings {

@@ -12,14 +12,14 @@ import (
 	"time"
 )
 
-// ConcurrentNote begins the note of requests that are sent at the same time.
+// ConcurrentNote is the prefix of the note on requests that are sent concurrently.
 const ConcurrentNote = "concurrent request"
 
-// Values of SendOptions.Note that change the command for a request.
+// Values of SendOptions.Note that affect a request's curl command.
 const (
 	// NewTokenNote marks a request with a token from WithNewToken.
 	NewTokenNote = "new token"
-	// LateNote begins the note of a late retry. A number follows.
+	// LateNote prefixes the note on a late retry, and is followed by a number of seconds.
 	LateNote = "seconds after the first attempt: "
 	// ManyKeysNote marks requests that differ only in their keys and in CounterProperty. They
 	// become a loop.
@@ -29,11 +29,11 @@ const (
 // CounterProperty numbers the requests with ManyKeysNote from 0, if they set it.
 const CounterProperty = "conform.rival"
 
-// serverAssignedFields are response fields that differ in each run and that later requests contain.
+// serverAssignedFields are response fields that differ between runs and reappear in later requests.
 var serverAssignedFields = [][]string{{"metadata-location"}, {"metadata", "location"}, {"metadata", "table-uuid"}, {"metadata", "view-uuid"}, {"plan-id"}}
 
-// Commands returns lines for a POSIX shell that repeat the calls with curl. They take credentials from variables such as
-// TOKEN. If a request contains a value that the server has chosen, jq reads it from the earlier response.
+// Commands returns POSIX shell lines that reproduce the calls with curl. Credentials come from
+// variables such as TOKEN, and server-assigned values are extracted from earlier responses with jq.
 func Commands(calls []Call, wrong Mark) []string {
 	calls, loopLength := collapseManyKeys(essentialCalls(dropWaits(calls, wrong), wrong))
 	shell := &variables{clockOffsets: map[string]time.Duration{}}
@@ -112,7 +112,7 @@ func dropWaits(calls []Call, wrong Mark) (kept []Call) {
 	return kept
 }
 
-// retries reports whether c repeats a keyed call whose response asked for that.
+// retries reports whether c is a retry of a keyed call whose response asked for one.
 func (c Call) retries(earlier Call) bool {
 	_, hasRetryAfter := earlier.Response.RetryAfter(time.Now())
 	return (hasRetryAfter || earlier.Response.IsThrottled()) && c.Options.Keys != nil &&
@@ -120,7 +120,8 @@ func (c Call) retries(earlier Call) bool {
 		slices.Equal(c.Options.Keys, earlier.Options.Keys) && c.Options.Note == earlier.Options.Note
 }
 
-// essentialCalls returns the mutations, the marked call, and the last reads of the resource that was read last.
+// essentialCalls keeps the mutations, the marked call, and the final reads of the most recently
+// read resource.
 func essentialCalls(calls []Call, wrong Mark) (kept []Call) {
 	const maxReads = 2 // before and after the last change
 	var reads []Call
@@ -138,7 +139,7 @@ func essentialCalls(calls []Call, wrong Mark) (kept []Call) {
 	return kept
 }
 
-// linkETags makes each conditional read send the ETag of the earlier response that had its value.
+// linkETags makes each conditional read take its ETag from the earlier response that returned it.
 func linkETags(calls []Call, lines []string) {
 	for i, c := range calls {
 		etag := c.Request.IfNoneMatch
@@ -156,7 +157,8 @@ func linkETags(calls []Call, lines []string) {
 	}
 }
 
-// linkValues replaces each value that a response has at a path by a command that reads it from the saved response.
+// linkValues finds the value at path in each response, and replaces its uses in later commands with
+// a jq call that reads it from the saved response.
 func linkValues(calls []Call, lines []string, path []string) {
 	name := []byte(`"` + path[len(path)-1] + `"`)
 	for i, c := range calls {
@@ -178,15 +180,16 @@ func linkValues(calls []Call, lines []string, path []string) {
 }
 
 var (
-	// linkable matches values that need no escapes, and that are too long to occur by chance.
+	// linkable matches values that need no escaping and are too long to occur by chance.
 	linkable = regexp.MustCompile(`^[\w/:.%@=-]{20,}$`)
 	// shellWord matches the quoted parts of a command.
 	shellWord = regexp.MustCompile(`\\'|'[^']*'|"\$\([^)]*\)"|"[^"]*"`)
 )
 
-// replaceQuoted replaces a value only within single quotes, so that a server cannot change the structure of a command.
+// replaceQuoted replaces value only inside single quotes, so that a server can't alter the
+// structure of a command.
 func replaceQuoted(line, value, replacement string) string {
-	if !strings.Contains(line, value) { // much faster than the pattern
+	if !strings.Contains(line, value) { // much faster than the regexp
 		return line
 	}
 	return shellWord.ReplaceAllStringFunc(line, func(word string) string {
@@ -221,7 +224,8 @@ func (c Call) curl(shell *variables) string {
 
 var nonWord = regexp.MustCompile(`\W`)
 
-// curlCredentials returns the arguments for the credentials and headers, with a variable for each value.
+// curlCredentials returns the curl arguments for credentials and custom headers, with shell
+// variables in place of their values.
 func (t Target) curlCredentials(o SendOptions) (words []string) {
 	header := "Authorization"
 	if v := t.SigV4; v != nil {

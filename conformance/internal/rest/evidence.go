@@ -9,7 +9,8 @@ import (
 )
 
 const (
-	// A finding is usually about one of the last long responses, so these get more bytes than earlier ones.
+	// A finding usually concerns one of the last few long responses, so those get a larger size
+	// limit than earlier ones.
 	recentResponses = 8
 	maxRecentBody   = 4000
 	maxEarlierBody  = 600
@@ -17,7 +18,8 @@ const (
 
 var findingWord = regexp.MustCompile(`[\w-]+(\.[\w-]+)*`)
 
-// Exchanges returns calls in the form for reports, with the parts of their responses that a finding is about.
+// Exchanges converts calls to their report form, trimming long responses to the parts that the
+// finding mentions.
 func Exchanges(calls []Call, finding string) []Exchange {
 	exchanges := make([]Exchange, len(calls))
 	words, long := findingWord.FindAllString(finding, -1), 0
@@ -42,8 +44,9 @@ func Exchanges(calls []Call, finding string) []Exchange {
 	return exchanges
 }
 
-// pruneToNamed returns a JSON value with only the members and elements that the words name, or nil if they name none.
-// A named member is complete if it has at most size bytes. An ellipsis marks each omission.
+// pruneToNamed reduces a JSON value to the fields and elements named in words, or returns nil if
+// there are none. A named field is kept whole if it fits in size bytes. An ellipsis marks
+// omissions.
 func pruneToNamed(value any, words []string, size int) any {
 	part := func(name string, child any) any {
 		isNamed := slices.Contains(words, name)

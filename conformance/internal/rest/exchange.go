@@ -7,14 +7,14 @@ import (
 
 const maxRequestBody = 2000 // bytes in an Exchange
 
-// Call is a request that Options.Via has sent, and its response.
+// Call is a request sent by Options.Via, together with its response.
 type Call struct {
 	Request  Request
 	Options  SendOptions
 	Response Response
 }
 
-// Exchange returns the call in the form for reports.
+// Exchange converts the call to its report form.
 func (c Call) Exchange() Exchange {
 	q, got := c.Request, c.Response
 	e := Exchange{
@@ -38,10 +38,10 @@ type Exchange struct {
 	Key string
 	// Note describes how the request was sent, such as "invalid token".
 	Note string
-	// Status is 0 without a response.
+	// Status is 0 if there was no response.
 	Status     int
 	RetryAfter string
-	// Body is the response body, or a part of it.
+	// Body is the response body, possibly trimmed.
 	Body  string
 	Error string
 }

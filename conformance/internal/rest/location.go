@@ -8,10 +8,12 @@ import (
 	"strings"
 )
 
-// WithLocation adds a location below Target.BaseLocation to a request that creates a table or view without one.
+// WithLocation adds a location under Target.BaseLocation to a request that creates a table or view
+// without one.
 //
-// Each object gets its own folder, because a renamed table keeps the folder of its old name. Requests with the same key
-// and body get the same folder, because a retry must equal its first attempt.
+// Each object gets a unique directory, because a renamed table keeps the directory of its old name.
+// Requests with the same key and body get the same directory, because a retry must be identical to
+// its first attempt.
 func (s *Client) WithLocation(q Request, o SendOptions) Request {
 	if s.Target.BaseLocation == "" {
 		return q

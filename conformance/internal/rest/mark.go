@@ -7,25 +7,27 @@ import (
 	"sync/atomic"
 )
 
-// WrongNote follows the status in the command whose response is wrong. The expected response comes after it.
+// WrongNote separates the actual status from the expected response in the comment on the offending
+// command.
 const WrongNote = " <- WRONG, expected: "
 
-// lastSerial numbers the responses, so that a finding can refer to one of several equal ones.
+// lastSerial numbers responses, so that a finding can single out one of several identical ones.
 var lastSerial atomic.Uint64
 
-// Mark names the response that a finding is about. The zero value marks no response.
+// Mark identifies the response that a finding is about. The zero value marks none.
 type Mark struct {
 	Response Response
-	// Expected describes the right response, such as "404".
+	// Expected describes the correct response, such as "404".
 	Expected string
 }
 
-// IsSet reports whether the mark has the result of a request that was sent.
+// IsSet reports whether the mark refers to a request that was actually sent.
 func (m Mark) IsSet() bool { return m.Response.serial != 0 }
 
 func (m Mark) isOn(c Call) bool { return m.IsSet() && c.Response.serial == m.Response.serial }
 
-// comment returns the comment of the command for a call. It is one line, so no text of the server can become a command.
+// comment returns the shell comment for a call's command. It is always a single line, so that text
+// from the server can't become a command.
 func (m Mark) comment(c Call) string {
 	status := fmt.Sprintf("# %03d", c.Response.Status)
 	if !m.isOn(c) {
@@ -37,7 +39,7 @@ func (m Mark) comment(c Call) string {
 	return status + WrongNote + oneLine(c.Options.Via.MaskCredentials(m.Expected), maxExcerpt)
 }
 
-// ErrorType returns the type of an error, with or without the wrapper "error". It returns "" if there is none.
+// ErrorType returns the error type, with or without the "error" wrapper, or "" if there is none.
 func (r Response) ErrorType() string { return cmp.Or(r.Field("error", "type"), r.Field("type")) }
 
 // LastResponse returns the response of the last call, or the zero value.
@@ -48,7 +50,8 @@ func LastResponse(calls []Call) Response {
 	return calls[len(calls)-1].Response
 }
 
-// CallsUntil returns the calls up to the one with the response. It returns all calls if none has it.
+// CallsUntil returns the calls up to and including the one whose response is last, or all calls if
+// there is no such call.
 func CallsUntil(calls []Call, last Response) []Call {
 	if i := slices.IndexFunc(calls, Mark{Response: last}.isOn); i >= 0 {
 		return calls[:i+1]

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	maxSends    = 5 // of a request that gets no response
+	maxSends    = 5 // attempts for a request that gets no response
 	resendPause = 50 * time.Millisecond
 )
 
@@ -23,8 +23,8 @@ type networkError struct{ error }
 
 func (e networkError) Unwrap() error { return e.error }
 
-// IsLost reports whether the connection has failed or stayed silent. That says nothing about the server:
-// a gateway may close an idle connection at the moment when a request arrives.
+// IsLost reports whether the connection failed or timed out. This says nothing about the server,
+// since a gateway may close an idle connection just as a request arrives.
 func (r Response) IsLost() bool { return errors.As(r.Err, new(networkError)) && !r.LacksToken() }
 
 // WithNewConnections returns a client that opens a connection for each request.
@@ -34,12 +34,13 @@ func (s *Client) WithNewConnections() *Client {
 	return other
 }
 
-// Resend repeats a request whose response was lost, each time on a new connection. isSteady is true if all
-// these responses are lost too, while the server responds to other requests. The request is then the cause.
+// Resend repeats a request whose response was lost, using a new connection each time. isPersistent
+// is true if every response is lost although the server answers other requests, which means that
+// the request itself is the cause.
 func (s *Client) Resend(ctx context.Context, r Request, o SendOptions) (got Response, isPersistent bool) {
 	fresh := s.WithNewConnections()
 	for sends := 2; ; sends++ {
-		// After an interrupt, the running request must end before the clean-up removes its effect.
+		// After an interrupt, the in-flight request must finish before cleanup removes its effect.
 		got = fresh.Send(context.WithoutCancel(ctx), r, o)
 		if !got.IsLost() || !fresh.Send(ctx, s.ConfigRequest(), SendOptions{}).OK() {
 			return got, false
@@ -56,11 +57,13 @@ func (s *Client) Resend(ctx context.Context, r Request, o SendOptions) (got Resp
 
 var errClosed = errors.New("the connection was closed")
 
-// usedHTTP1Key is the context key of an *atomic.Bool, which is true once the request has got a connection with HTTP/1.
+// usedHTTP1Key is the context key for an *atomic.Bool that is set once the request obtains an
+// HTTP/1 connection.
 type usedHTTP1Key struct{}
 
-// limitResends lets net/http send a request again only if the server has not processed it. HTTP/2 states that when
-// it ends a connection. With HTTP/1, net/http would repeat any request with a key, and the case would not know of it.
+// limitResends lets net/http resend a request only if the server is known not to have processed it,
+// which HTTP/2 signals when it closes a connection. Over HTTP/1, net/http would resend any request
+// with an Idempotency-Key, without the case knowing.
 func limitResends(r *http.Request) *http.Request {
 	usedHTTP1 := new(atomic.Bool)
 	ctx := context.WithValue(r.Context(), usedHTTP1Key{}, usedHTTP1)
@@ -70,8 +73,8 @@ func limitResends(r *http.Request) *http.Request {
 	}}))
 }
 
-// checkResend returns an error if limitResends forbids sending the request again. Transport.Proxy must call it,
-// because no other hook can stop the repetition of a request without a body.
+// checkResend returns an error if limitResends forbids resending the request. It must be called
+// from Transport.Proxy, the only hook that can stop a bodiless request from being resent.
 func checkResend(r *http.Request) error {
 	if usedHTTP1, ok := r.Context().Value(usedHTTP1Key{}).(*atomic.Bool); ok && usedHTTP1.Load() {
 		return errClosed

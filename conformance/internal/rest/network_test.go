@@ -14,7 +14,8 @@ import (
 
 var dropNamespace = rest.Request{Method: http.MethodDelete, Path: "/namespaces/a"}
 
-// connectInMemory returns a client with a timeout of one second. Its server calls onMutation before it responds to a mutation.
+// connectInMemory returns a client with a one-second timeout, whose server calls onMutation before
+// responding to a mutation.
 func connectInMemory(t *testing.T, onMutation func(*http.Request)) *rest.Client {
 	t.Helper()
 	url := pipenet.Serve(t, &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -8,8 +8,9 @@ import (
 
 const outagePollPause = 10 * time.Millisecond
 
-// HasOutageDuring calls f, and reports whether the server was down meanwhile. A running server, a proxy and net/http can
-// all close a connection, so a failed request counts only if its repetition on a new connection fails too.
+// HasOutageDuring calls f and reports whether the server was down while it ran. A healthy server, a
+// proxy or net/http can each close a connection, so a failed poll counts only if it fails again on
+// a new connection.
 func (s *Client) HasOutageDuring(ctx context.Context, f func()) bool {
 	watcher := s.WithOwnConnections()
 	defer watcher.Transport.CloseIdleConnections()

@@ -8,10 +8,11 @@ import (
 	"time"
 )
 
-// Dot stands for a dot within one level of a namespace. It looks like a dot in a report.
+// Dot stands for a literal dot within a namespace level. It is a lookalike character, so reports
+// read naturally.
 const Dot = "\u2024"
 
-// SplitNamespace splits the name of a namespace at each dot.
+// SplitNamespace splits a dotted namespace name into its levels.
 func SplitNamespace(namespace string) []string {
 	levels := strings.Split(namespace, ".")
 	for i, level := range levels {
@@ -20,7 +21,8 @@ func SplitNamespace(namespace string) []string {
 	return levels
 }
 
-// EscapeName escapes a name for a path. The result has no plus sign, which some servers decode as a space.
+// EscapeName escapes a name for use in a path. It never emits a plus sign, which some servers
+// decode as a space.
 func EscapeName(name string) string { return strings.ReplaceAll(url.QueryEscape(name), "+", "%20") }
 
 // NamespacePath returns the path of a namespace.
@@ -49,7 +51,7 @@ func Post(path string, body any) Request {
 // DeleteRequest returns a DELETE request.
 func DeleteRequest(path string) Request { return Request{Method: http.MethodDelete, Path: path} }
 
-// Purge is the query of dropTable that also deletes the files of the table.
+// Purge is the dropTable query that also deletes the table's files.
 const Purge = "purgeRequested=true"
 
 // Kind is the kind of an object in a namespace: table or view.
@@ -61,11 +63,11 @@ const (
 	Views  Kind = "view"
 )
 
-// Path returns the path of the tables or views of a namespace.
+// Path returns the path of a namespace's table or view collection.
 func (k Kind) Path(namespace string) string { return NamespacePath(namespace) + "/" + string(k) + "s" }
 
-// DropRequest returns a request that drops a table or view. The request asks the server to keep the
-// files of a table, because some servers delete them by default.
+// DropRequest returns a request that drops a table or view. It explicitly asks the server to keep a
+// table's files, because some servers delete them by default.
 func (k Kind) DropRequest(namespace, name string) Request {
 	q := DeleteRequest(k.Path(namespace) + "/" + name)
 	if k == Tables {
@@ -74,17 +76,17 @@ func (k Kind) DropRequest(namespace, name string) Request {
 	return q
 }
 
-// Column returns an optional column of the type long.
+// Column returns an optional column of type long.
 func Column(id int, name string) map[string]any {
 	return map[string]any{"id": id, "name": name, "type": "long", "required": false}
 }
 
-// Schema returns a schema with the columns.
+// Schema returns a schema with the given columns.
 func Schema(id int, columns ...any) map[string]any {
 	return map[string]any{"type": "struct", "schema-id": id, "fields": columns}
 }
 
-// ViewVersion returns a version of a view with the schema 0.
+// ViewVersion returns a view version that uses schema 0.
 func ViewVersion(id int, namespace, sql string) map[string]any {
 	return map[string]any{
 		"version-id": id, "timestamp-ms": time.Now().UnixMilli(), "schema-id": 0,
@@ -116,9 +118,10 @@ func RegisterRequest(k Kind, namespace, name, metadataFile string) Request {
 	return Request{Method: http.MethodPost, Path: path, Body: map[string]any{"name": name, "metadata-location": metadataFile}}
 }
 
-// CreationUpdates returns the updates that create a staged table without partitions and order, from its staged metadata.
+// CreationUpdates returns the updates that commit a staged table, unpartitioned and unsorted, given
+// its staged metadata.
 func CreationUpdates(metadata map[string]any) []any {
-	schema := metadata["schema"] // of format 1
+	schema := metadata["schema"] // format version 1
 	if schemas, _ := metadata["schemas"].([]any); len(schemas) > 0 {
 		schema = schemas[0]
 	}

@@ -26,8 +26,8 @@ const (
 	maxPause = 10 * time.Second
 )
 
-// secretFields are members of responses that can contain credentials. Equivalent responses can have
-// different credentials.
+// secretFields are response fields that may contain credentials, which can differ between
+// equivalent responses.
 var secretFields = []string{"config", "storage-credentials", "remote-signing-config", "access_token", "refresh_token"}
 
 // Response is the response to a request, or a network error.
@@ -46,7 +46,8 @@ func (r Response) OK() bool { return r.Err == nil && r.Status >= 200 && r.Status
 // Refused reports whether the status is 4xx.
 func (r Response) Refused() bool { return r.Err == nil && r.Status >= 400 && r.Status < 500 }
 
-// IsUnsupported reports whether the server states that it lacks the operation, or this use of it.
+// IsUnsupported reports whether the server says that it doesn't support the operation, or this use
+// of it.
 func (r Response) IsUnsupported() bool {
 	switch r.Status {
 	case http.StatusMethodNotAllowed, http.StatusNotAcceptable, http.StatusNotImplemented:
@@ -64,7 +65,7 @@ func (r Response) IsCallerSpecific() bool {
 	return false
 }
 
-// IsThrottled reports whether the server or its gateway is too busy for a final response.
+// IsThrottled reports whether the server or its gateway was too busy to give a final response.
 func (r Response) IsThrottled() bool {
 	switch r.Status {
 	case http.StatusRequestTimeout, http.StatusTooEarly, http.StatusTooManyRequests,
@@ -74,7 +75,7 @@ func (r Response) IsThrottled() bool {
 	return false
 }
 
-// LacksToken reports whether the server has rejected the token, or the client could not get one.
+// LacksToken reports whether the server rejected the token or the client couldn't obtain one.
 func (r Response) LacksToken() bool {
 	return r.Status == http.StatusUnauthorized || r.Status == 419 || errors.As(r.Err, new(*tokenError))
 }
@@ -84,13 +85,14 @@ func (r Response) IsStateUnknown() bool {
 	return r.Status >= http.StatusInternalServerError && r.Field("error", "type") == "CommitStateUnknownException"
 }
 
-// MissesManifest reports whether the server seems to read the manifest list of a snapshot, which the suites cannot write.
+// MissesManifest reports whether the server appears to have tried reading a snapshot's manifest
+// list, which the suites can't write.
 func (r Response) MissesManifest() bool {
 	text := strings.ToLower(r.Field("error", "message"))
 	return strings.Contains(text, "manifest") || strings.Contains(text, ".avro")
 }
 
-// RetryAfter returns the pause before a retry, if the server asks for one.
+// RetryAfter returns how long to wait before retrying, if the server asked for a retry.
 func (r Response) RetryAfter(now time.Time) (pause time.Duration, retry bool) {
 	switch r.Status {
 	case http.StatusConflict, http.StatusTooEarly, http.StatusTooManyRequests, http.StatusServiceUnavailable:
@@ -104,7 +106,7 @@ func (r Response) RetryAfter(now time.Time) (pause time.Duration, retry bool) {
 	return min(max(pause, MinPause), maxPause), r.Err == nil
 }
 
-// String formats the response as a part of a sentence.
+// String formats the response for use within a sentence.
 func (r Response) String() string {
 	if r.Err != nil && r.Status == 0 {
 		return r.Err.Error()
@@ -193,8 +195,8 @@ func describeBody(body []byte) string {
 	return fmt.Sprintf("%d bytes of invalid JSON", len(body))
 }
 
-// JSONDifference describes the first difference between two JSON values, or returns "". A
-// null member equals a missing member, and 1.0 equals 1.
+// JSONDifference describes the first difference between two JSON values, or returns "". A null
+// field equals a missing one, and 1.0 equals 1.
 func JSONDifference(path string, a, b any) string {
 	switch a := a.(type) {
 	case map[string]any:
@@ -238,13 +240,14 @@ func JSONDifference(path string, a, b any) string {
 	return ""
 }
 
-// unorderedLists are members whose elements have no order.
+// unorderedLists names the array fields whose order is insignificant.
 var unorderedLists = []string{
 	"schemas", "partition-specs", "sort-orders", "snapshots", "statistics", "partition-statistics", "encryption-keys",
 	"identifier-field-ids", "versions", "representations", "updated", "removed", "missing",
 }
 
-// reorderLike returns the values in another order: a value that is also in model gets its position there.
+// reorderLike returns a copy of values, reordered so that elements that also occur in model are at
+// the same index.
 func reorderLike(values, model []any) []any {
 	rest := slices.Clone(values)
 	for i := range model {
@@ -276,7 +279,7 @@ func DecodeJSON(text []byte) any {
 	return value
 }
 
-// AsObject returns the members of a decoded JSON object, or nil for any other value.
+// AsObject returns the fields of a decoded JSON object, or nil for any other value.
 func AsObject(value any) map[string]any {
 	object, _ := value.(map[string]any)
 	return object
@@ -321,12 +324,12 @@ func Excerpt(body []byte) string {
 	return oneLine(string(body), maxExcerpt)
 }
 
-// oneLine returns at most size bytes of a text as a single line, without secret settings.
+// oneLine collapses text to a single line, masks secret settings, and truncates it to size.
 func oneLine(text string, size int) string {
 	return Truncate(strings.Join(strings.Fields(strings.ToValidUTF8(MaskSettings(text), "?")), " "), size)
 }
 
-// Truncate returns at most size bytes of a text, and marks a shortened text.
+// Truncate cuts text to at most size bytes, and appends an ellipsis if anything was cut.
 func Truncate(text string, size int) string {
 	if len(text) <= size {
 		return text

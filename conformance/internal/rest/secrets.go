@@ -10,15 +10,17 @@ import (
 
 const (
 	mask = "***"
-	// minCredential is the length of the shortest credential to mask. A shorter text, such as "test", also occurs in
-	// the parts of responses that the cases compare.
+	// minCredential is the minimum length of a credential to mask. Shorter strings, such as "test",
+	// also occur in the parts of responses that cases compare.
 	minCredential = 10
 )
 
-// stringField matches a JSON member with a string, without the closing quote, because a body may be incomplete.
+// stringField matches a JSON field with a string value. It omits the closing quote, because the
+// body may be truncated.
 var stringField = regexp.MustCompile(`("([^"\\]+)"\s*:\s*")(?:[^"\\]|\\.)+`)
 
-// MaskSettings hides the values of JSON members such as s3.secret-access-key, at any depth. The JSON may be invalid.
+// MaskSettings masks the values of secret JSON fields such as s3.secret-access-key, at any depth.
+// The JSON need not be valid.
 func MaskSettings(text string) string {
 	return stringField.ReplaceAllStringFunc(text, func(field string) string {
 		if parts := stringField.FindStringSubmatch(field); parts[2] != "next-page-token" && secretname.Matches(parts[2]) {
@@ -28,7 +30,7 @@ func MaskSettings(text string) string {
 	})
 }
 
-// MaskCredentials hides the tester's tokens, client secrets and secret headers in a text.
+// MaskCredentials masks the user's tokens, client secrets and secret header values in text.
 func (s *Client) MaskCredentials(text string) string {
 	credentials := slices.Concat(s.first.allTokens(), s.second.allTokens(), s.Target.OAuth.secrets(), s.Target.SecondOAuth.secrets())
 	if v := s.Target.SigV4; v != nil {

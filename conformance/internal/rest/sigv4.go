@@ -9,10 +9,10 @@ import (
 	signing "github.com/aws/smithy-go/aws-http-auth/v4"
 )
 
-// SigV4 contains the settings for AWS Signature Version 4. conformance.SigV4 describes the fields.
+// SigV4 holds the settings for AWS Signature Version 4. See conformance.SigV4.
 type SigV4 struct{ Service, Region, AccessKeyID, SecretAccessKey, SessionToken string }
 
-// movedAuthorization is the header to which Iceberg's Java client moves a bearer token when it signs a request.
+// movedAuthorization is where Iceberg's Java client puts the bearer token when it signs a request.
 const movedAuthorization = "Original-Authorization"
 
 func (v SigV4) sign(r *http.Request, body []byte) error {

@@ -23,12 +23,13 @@ type OAuth struct {
 	Basic                                        bool
 }
 
-// principal has the bearer token of a principal, and renews it if it has OAuth credentials.
+// principal holds a principal's bearer token, and renews it if OAuth credentials are set.
 type principal struct {
 	oauth *OAuth // optional
-	// spare has the tokens for WithNewToken. It is nil without oauth.
+	// spare holds the tokens for WithNewToken. It is nil if oauth is nil.
 	spare *principal
-	// secondRequest limits how often WithNewToken asks again after it has got the current token.
+	// secondRequest lets WithNewToken ask again only once if the endpoint returns the current
+	// token.
 	secondRequest sync.Once
 
 	mu      sync.Mutex
@@ -57,8 +58,9 @@ func (p *principal) allTokens() (tokens []string) {
 // ErrSingleToken means that a principal cannot have two valid tokens.
 var ErrSingleToken = errors.New("the token endpoint gives the principal only one token at a time")
 
-// WithNewToken returns a client with another token of the first principal, who must have OAuth credentials. The token of s
-// stays, so other cases are not affected. All callers share the new token, because token endpoints often have a low rate limit.
+// WithNewToken returns a client that uses a different token for the first principal, which must
+// have OAuth credentials. s keeps its token, so other cases are unaffected. All callers share the
+// new token, because token endpoints often have low rate limits.
 func (s *Client) WithNewToken(ctx context.Context) (*Client, error) {
 	spare := s.first.spare
 	current, err := s.token(ctx, s.first, "")
@@ -86,7 +88,8 @@ func (s *Client) WithNewToken(ctx context.Context) (*Client, error) {
 
 	other := *s
 	other.first = &principal{tokens: append(s.first.allTokens(), token)}
-	// An issuer may revoke a token when it issues the next one. The first request then renews the old token, which revokes the new one.
+	// An issuer may revoke a token when it issues the next. In that case the first request below
+	// renews the old token, which in turn revokes the new one.
 	s.Send(ctx, s.ConfigRequest(), SendOptions{})
 	if other.Send(ctx, s.ConfigRequest(), SendOptions{}).LacksToken() {
 		return nil, ErrSingleToken
@@ -94,7 +97,8 @@ func (s *Client) WithNewToken(ctx context.Context) (*Client, error) {
 	return &other, nil
 }
 
-// token returns the principal's token, or "". It requests a new one if the current token expires soon or equals rejected.
+// token returns the principal's token, or "" if it has none. It requests a new one if the current
+// token is about to expire or equals rejected.
 func (s *Client) token(ctx context.Context, p *principal, rejected string) (string, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -120,13 +124,14 @@ func (e *tokenError) Error() string { return "requesting a token: " + e.cause.Er
 
 func (e *tokenError) Unwrap() error { return e.cause }
 
-// HasCredentials reports whether the requests have a token or a signature.
+// HasCredentials reports whether requests carry a token or a signature.
 func (t Target) HasCredentials() bool { return t.Token != "" || t.OAuth != nil || t.SigV4 != nil }
 
 // HasSecondPrincipal reports whether SendOptions.SecondPrincipal can be used.
 func (t Target) HasSecondPrincipal() bool { return t.SecondToken != "" || t.SecondOAuth != nil }
 
-// requestToken exchanges OAuth credentials for a token. The lifetime is 0 if the server does not state it.
+// requestToken exchanges OAuth credentials for a token. The lifetime is 0 if the server doesn't
+// specify one.
 func (s *Client) requestToken(ctx context.Context, o *OAuth) (token string, lifetime time.Duration, err error) {
 	got := s.sendWithRetries(ctx, func(via *Client) Response { return via.sendTokenRequest(ctx, o) })
 	body, _ := DecodeJSON(got.Body).(map[string]any)
@@ -178,12 +183,13 @@ func (s *Client) sendTokenRequest(ctx context.Context, o *OAuth) Response {
 	return s.roundTrip(r)
 }
 
-// basicCredentials returns the credentials for the Authorization header, escaped as in RFC 6749, section 2.3.1.
+// basicCredentials encodes the credentials for the Authorization header, as specified in RFC 6749,
+// section 2.3.1.
 func (o *OAuth) basicCredentials() string {
 	return base64.StdEncoding.EncodeToString([]byte(url.QueryEscape(o.ClientID) + ":" + url.QueryEscape(o.ClientSecret)))
 }
 
-// secrets returns the forms in which a server can quote the secret.
+// secrets returns the encodings in which a server might echo the client secret.
 func (o *OAuth) secrets() []string {
 	if o == nil {
 		return nil

@@ -21,15 +21,15 @@ const (
 	cleanUpTimeout     = 30 * time.Second // without progress
 	maxPages           = 1000
 	manyObjects        = 16
-	maxCleanupAttempts = 6 // attempts
-	maxDropRetries     = 3 // retries of a drop after a 503, which Send does not repeat
+	maxCleanupAttempts = 6
+	maxDropRetries     = 3 // after a 503, which Send doesn't retry
 )
 
-// unsupported contains the statuses with which a server refuses an operation for any input.
+// unsupported lists the statuses with which a server rejects an operation regardless of its input.
 var unsupported = []int{http.StatusForbidden, http.StatusMethodNotAllowed, http.StatusNotAcceptable, http.StatusNotImplemented}
 
-// CleanUp removes the namespaces of the case and their files. It describes each object that it
-// could not remove.
+// CleanUp removes the session's namespaces and their files. It returns a description of each object
+// that it couldn't remove.
 func (r *Session) CleanUp() (leftovers []string) {
 	return append(r.leftovers, r.removeCreatedObjects()...)
 }
@@ -41,13 +41,15 @@ func (r *Session) removeCreatedObjects() (leftovers []string) {
 	case len(r.namespaces) == 0:
 		return nil
 	case r.forbidden && !r.mayHaveData:
-		return nil // nothing was created, and a principal without rights gets 403 also for missing namespaces
+		// Nothing was created, and an unauthorized principal gets 403 even for missing namespaces.
+		return nil
 	case r.Options.Keep:
 		return []string{names + ": kept"}
 	case errors.As(context.Cause(r.Ctx), &unreachable):
 		return []string{names + ": the server is unreachable"}
 	}
-	// The clean-up takes one turn for each object. Its time limit runs only during a turn, and not while it waits for other sessions.
+	// Cleanup reacquires its request slot after each object. The timeout runs only while it holds
+	// the slot, not while it waits for other sessions.
 	done := r.Options.schedule.acquireSlot(true)
 	defer func() { done() }()
 	var turn sync.Mutex
@@ -67,7 +69,7 @@ func (r *Session) removeCreatedObjects() (leftovers []string) {
 		}
 	}
 	if r.noResponse {
-		_ = wait.For(ctx, time.Second) // the server may still execute the request
+		_ = wait.For(ctx, time.Second) // the server may still be executing the request
 	}
 	c := &Session{Ctx: ctx, Client: r.Client, Options: r.Options, OnResponse: extendTimeout, name: r.name, namespaces: r.namespaces}
 	c.holdsSlot = true
@@ -89,7 +91,8 @@ func (r *Session) removeCreatedObjects() (leftovers []string) {
 	return append(leftovers, r.removeDroppedFiles(c)...)
 }
 
-// removeDroppedFiles deletes the files of dropped tables with the session c. That is possible only after registering the tables again.
+// removeDroppedFiles uses session c to delete the files of dropped tables, which requires
+// registering the tables again.
 func (r *Session) removeDroppedFiles(c *Session) (leftovers []string) {
 	if r.RequireAdvertised("registerTable") != nil {
 		return []string{"files of dropped tables, because the server does not advertise registerTable"}
@@ -103,7 +106,7 @@ func (r *Session) removeDroppedFiles(c *Session) (leftovers []string) {
 			rejected++
 		}
 	}
-	// The files of purged tables are gone, and a server may refuse each of them with any status.
+	// The files of purged tables are already gone, so the server may reject those with any status.
 	if rejected > 0 && rejected == len(r.metadataFiles) {
 		leftovers = []string{"files of dropped tables, because the server rejected registering them for a purge"}
 	}
@@ -117,8 +120,8 @@ func (r *Session) existing(namespaces []string) []string {
 	})
 }
 
-// removeNamespaces removes namespaces with their content. If the server refuses this, it repeats the
-// requests several times: the server may still execute a request of the case.
+// removeNamespaces removes namespaces and their contents. It tries several times, because the
+// server may still be executing one of the case's requests.
 func (r *Session) removeNamespaces(namespaces []string) (leftovers []string) {
 	for n := range maxCleanupAttempts {
 		leftovers = nil
@@ -129,12 +132,12 @@ func (r *Session) removeNamespaces(namespaces []string) (leftovers []string) {
 			break
 		}
 		r.removesSerially = true
-		r.hasNoViews = false // a faulty server may have one nevertheless
+		r.hasNoViews = false // a buggy server may have created one anyway
 	}
 	return append(leftovers, r.orphans...)
 }
 
-// byDepth groups namespaces by their number of levels. Nested and newer namespaces come first.
+// byDepth groups namespaces by depth, deepest first, with the newest first in each group.
 func byDepth(namespaces []string) (groups [][]string) {
 	for _, name := range slices.Backward(namespaces) {
 		depth := strings.Count(name, ".")
@@ -147,8 +150,8 @@ func byDepth(namespaces []string) (groups [][]string) {
 	return groups
 }
 
-// removeEach calls remove for each name, and returns all leftovers. Only the objects of a long list are removed at the
-// same time, because the few objects of other cases can share files.
+// removeEach calls remove for each name and returns all leftovers. Only long lists are removed
+// concurrently, because the handful of objects in other cases may share files.
 func (r *Session) removeEach(names []string, remove func(name string) []string) []string {
 	if r.removesSerially || len(names) < manyObjects {
 		return slices.Concat(rest.Map(names, remove)...)
@@ -172,7 +175,7 @@ func (r *Session) removeNamespace(namespace string) (leftovers []string) {
 			got = r.Send(q, rest.SendOptions{})
 		}
 		if got.Status == http.StatusNotFound {
-			// A server can drop the table, and then miss a file that the purge needs.
+			// A server may drop the table and then fail to find a file that the purge needs.
 			if query == rest.Purge && !strings.HasPrefix(got.Field("error", "type"), "NoSuch") {
 				r.noteOrphansf("files of tables whose purge returned 404 (%.60s)", got.Field("error", "type"))
 			}
@@ -182,7 +185,7 @@ func (r *Session) removeNamespace(namespace string) (leftovers []string) {
 	}
 	tables := r.removeEach(r.listNames(rest.Tables.Path(namespace)), func(name string) (kept []string) {
 		path := rest.Tables.Path(namespace) + "/" + rest.EscapeName(name)
-		// A purge can also fail with 500, because the snapshots of the suites have no files.
+		// A purge can also fail with 500, because the suites' snapshots have no files.
 		switch got := remove(path, rest.Purge); {
 		case got.OK():
 		case got.Status != http.StatusConflict && remove(path, "").OK():
@@ -205,7 +208,8 @@ func (r *Session) removeNamespace(namespace string) (leftovers []string) {
 	return append(tables, views...) // some servers drop a namespace without its content
 }
 
-// findRemaining lists the namespaces after a run. It describes those of the run that the known leftovers do not name.
+// findRemaining lists the namespaces after a run, and describes any that the run created and that
+// known doesn't already mention.
 func (r *Session) findRemaining(known []string) (leftovers []string) {
 	if r.RequireAdvertised("listNamespaces") != nil {
 		return r.describeUnverified("the server does not advertise listNamespaces")
@@ -234,7 +238,8 @@ func (r *Session) findRemaining(known []string) (leftovers []string) {
 	return leftovers
 }
 
-// describeUnverified says why the clean-up is not verified, unless the run has created nothing.
+// describeUnverified explains why cleanup couldn't be verified. It returns nil if the run created
+// nothing.
 func (r *Session) describeUnverified(reason string) []string {
 	if !r.mayHaveData {
 		return nil
@@ -253,7 +258,7 @@ func (r *Session) listNames(path string) (names []string) {
 	var listing rest.Listing
 	_ = json.Unmarshal(r.Send(rest.Get(path), rest.SendOptions{}).Body, &listing)
 	for _, id := range listing.Identifiers {
-		// A faulty server that lists the tables of other namespaces might also drop them.
+		// A buggy server that lists tables from other namespaces might also drop them.
 		if len(id.Namespace) == 0 || strings.Contains(strings.ToLower(strings.Join(id.Namespace, ".")), r.name) {
 			names = append(names, id.Name)
 		}
@@ -261,7 +266,8 @@ func (r *Session) listNames(path string) (names []string) {
 	return names
 }
 
-// isAbsent reports whether the server finds no namespace with the name, or refuses the name itself.
+// isAbsent reports whether loading a namespace shows that it doesn't exist or that its name is
+// invalid.
 func (r *Session) isAbsent(load rest.Request) bool {
 	status := r.Send(load, rest.SendOptions{}).Status
 	return r.Client.Advertises(load.Operation()) && (status == http.StatusNotFound || status == http.StatusBadRequest)

@@ -5,14 +5,15 @@ import (
 	"sync"
 )
 
-// gate is a semaphore whose size can change. It needs no context, because its holders leave when their context ends.
+// gate is a resizable semaphore. It takes no context, because holders release their slots when
+// their own context is canceled.
 type gate struct {
 	mu            sync.Mutex
 	size, holders int
 	waiting       []chan struct{}
 }
 
-// enter waits for a free slot. An urgent caller gets the next one.
+// enter waits for a free slot. Urgent callers go to the front of the queue.
 func (g *gate) enter(isUrgent bool) {
 	admitted := make(chan struct{})
 	g.change(func() {
@@ -29,7 +30,7 @@ func (g *gate) leave() { g.change(func() { g.holders-- }) }
 
 func (g *gate) resize(size int) { g.change(func() { g.size = size }) }
 
-// change calls f with the lock, and then gives the free slots to waiting callers.
+// change calls f with the lock held, and then hands any free slots to waiters.
 func (g *gate) change(f func()) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

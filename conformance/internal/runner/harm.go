@@ -10,7 +10,7 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 )
 
-// Harm is the consequence of a failure for users, as in conformance.Harm.
+// Harm is a failure's impact on users. See conformance.Harm.
 type Harm string
 
 // Values of Harm.
@@ -22,16 +22,16 @@ const (
 	WrongDetail    Harm = "wrong-detail"
 )
 
-// Rank returns a higher number for a worse harm, and 0 for any other text.
+// Rank orders harms by severity, higher being worse. It returns 0 for an unknown value.
 func (h Harm) Rank() int {
 	return 1 + slices.Index([]Harm{WrongDetail, WrongStatus, RefusedRequest, WrongData, LostData}, h)
 }
 
-// Rank returns a higher number for a more important level, and 0 for any other text.
+// Rank orders levels by importance, higher being more important. It returns 0 for an unknown value.
 func (l Level) Rank() int { return 1 + slices.Index([]Level{Quality, Should, Must}, l) }
 
-// Failf returns the outcome of a case that fails with this harm. The status of each response among the arguments is a symptom.
-// The first response is the wrong one, unless About names another.
+// Failf returns a failure with this harm. The status of each rest.Response in args becomes a
+// symptom, and the first one is marked as incorrect unless About overrides it.
 func (h Harm) Failf(format string, args ...any) *Outcome {
 	o := &Outcome{Status: Fail, harm: h, finding: fmt.Sprintf(format, args...), mark: findMark(args)}
 	for _, arg := range args {
@@ -42,23 +42,25 @@ func (h Harm) Failf(format string, args ...any) *Outcome {
 	return o
 }
 
-// At replaces the level of the case, unless the level is empty. It returns o.
+// At overrides the case's level, unless level is empty. It returns o.
 func (o *Outcome) At(level Level) *Outcome {
 	o.level = level
 	return o
 }
 
-// ServerErrorf returns the outcome of a valid request that gets 500. It has the level Should in each case.
+// ServerErrorf returns the failure for a valid request that got a 500. Its level is Should, even in
+// a Quality case.
 func ServerErrorf(format string, args ...any) *Outcome {
 	o := RefusedRequest.Failf(format, args...).At(Should)
 	o.overridesQuality = true
 	return o
 }
 
-// variableText matches the parts of a symptom that differ between runs or would break a line of a baseline.
+// variableText matches the parts of a symptom that vary between runs or would corrupt a baseline
+// line.
 var variableText = regexp.MustCompile(`[^A-Za-z/._-]+`)
 
-// With adds symptoms, such as the JSON pointer of a wrong member. It returns o.
+// With adds symptoms, such as the JSON pointer of an incorrect field. It returns o.
 func (o *Outcome) With(symptoms ...string) *Outcome {
 	for _, s := range symptoms {
 		o.symptoms = append(o.symptoms, variableText.ReplaceAllString(s, "*"))
@@ -72,12 +74,13 @@ func (o *Outcome) WithSymptomsOf(r Result) *Outcome {
 	return o
 }
 
-// Failure begins a symptom that describes one whole failure of a race. A race can fail in another way at each run, so
-// its line in a baseline lists all known ways.
+// Failure prefixes a symptom that describes one complete failure mode of a race case. A race can
+// fail differently in each run, so its baseline line lists every known mode.
 const Failure = "failure:"
 
-// failureSymptom describes a failure by the parts of the case in which it occurs, and by its level, harm and symptoms.
-// It leaves out JSON pointers and the statuses of successes, which depend on the winner of a race.
+// failureSymptom encodes a failure as one symptom, made up of the parts of the case in which it
+// occurred and its level, harm and symptoms. It omits JSON pointers and 2xx statuses, which depend
+// on who wins the race.
 func (r Result) failureSymptom(parts ...string) string {
 	words := append(slices.Clone(parts), string(r.Level), string(r.Harm))
 	for _, symptom := range r.Symptoms {
@@ -88,25 +91,27 @@ func (r Result) failureSymptom(parts ...string) string {
 	return Failure + strings.Join(words, ",")
 }
 
-// WithFailure adds the failure of a part of the case as one symptom. It returns o.
+// WithFailure adds the failure of one part of the case as a single symptom. It returns o.
 func (o *Outcome) WithFailure(r Result, part string) *Outcome {
 	o.symptoms = append(o.symptoms, r.failureSymptom(part))
 	return o
 }
 
-// At begins a symptom that is the JSON pointer of a wrong member. Earlier releases wrote less exact pointers without it.
+// At prefixes a symptom that is the JSON pointer of an incorrect field. Older baselines contain
+// less precise pointers without this prefix.
 const At = "at"
 
-// Symptoms that describe how much a case has checked.
+// Symptoms that describe how much of a case was tested.
 const (
-	Complete = "complete"  // the case has tested all of its parts
-	Untested = "untested:" // begins the name of a part that the case could not test
+	Complete = "complete"  // every part of the case was tested
+	Untested = "untested:" // prefixes the name of a part that couldn't be tested
 	Repeated = "repeated"  // the case is skipped because another case reports its failure
 )
 
 var separators = regexp.MustCompile(`[\s#]+`)
 
-// Except names the parts of the case that it could not test, so that a baseline notices further ones. It returns o.
+// Except records the parts of the case that couldn't be tested, so that a baseline can detect new
+// gaps. It returns o.
 func (o *Outcome) Except(parts ...string) *Outcome {
 	if len(parts) == 0 {
 		o.symptoms = append(o.symptoms, Complete)
@@ -117,15 +122,17 @@ func (o *Outcome) Except(parts ...string) *Outcome {
 	return o
 }
 
-// Transient is the symptom of a case that is inconclusive because of throttling, an outage or an expired token.
+// Transient is the symptom of a case that is inconclusive because of throttling, an outage or an
+// expired token.
 const Transient = "transient"
 
-// Transientf returns the outcome of a case that is inconclusive for a reason that can be gone in the next run.
+// Transientf returns an inconclusive outcome whose cause may be gone by the next run.
 func Transientf(format string, args ...any) error {
 	return &Outcome{Status: Inconclusive, finding: fmt.Sprintf(format, args...), symptoms: []string{Transient}}
 }
 
-// DependsOnTiming reports whether a case can have different symptoms in two runs on the same server.
+// DependsOnTiming reports whether a case can have different symptoms in two runs on the same
+// server.
 func DependsOnTiming(caseID string) bool {
 	return strings.Contains("-"+caseID, "-race-") || slices.Contains([]string{"concurrent", "disconnect", "history"}, caseID)
 }

@@ -7,14 +7,15 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 )
 
-// This file keeps a lost response from becoming a verdict. A read or a retry is sent again. After any other request,
-// the state of the catalog is unknown, so the case starts again in other namespaces.
+// This file keeps lost responses from affecting the verdict. Reads and retries are simply resent.
+// Losing any other response leaves the catalog in an unknown state, so the case restarts in fresh
+// namespaces.
 
-// maxRestarts is the number of times that a case starts again after a lost response.
+// maxRestarts is how many times a case may restart after a lost response.
 const maxRestarts = 2
 
-// sendAndRecover sends a request, and handles the loss of its response. A case can judge a lost response only if the
-// server has dropped each repetition too.
+// sendAndRecover sends a request and handles the loss of its response. A case may hold the loss
+// against the server only if every resend is lost too.
 func (r *Session) sendAndRecover(q rest.Request, o rest.SendOptions) rest.Response {
 	isRetry := r.reusesKey(o)
 	if r.avoidsIdleConnections && !q.IsRead() {
@@ -35,7 +36,8 @@ func (r *Session) sendAndRecover(q rest.Request, o rest.SendOptions) rest.Respon
 		return first
 	}
 	got, isPersistent := o.Via.Resend(r.Ctx, q, o)
-	// The repetition of a first attempt or of a concurrent duplicate is a plain retry, so it tests something else.
+	// Resending a first attempt or a concurrent duplicate turns it into a plain retry, which tests
+	// something else.
 	isEquivalent := isHarmless || isRetry && !o.IsConcurrent()
 	isRecovered := isEquivalent && !got.IsLost()
 	if !isRecovered && !isPersistent {
@@ -44,7 +46,8 @@ func (r *Session) sendAndRecover(q rest.Request, o rest.SendOptions) rest.Respon
 	return got
 }
 
-// noteLoss makes the case inconclusive. A loss in its last run is no accident, so a baseline can record it.
+// noteLoss makes the case inconclusive. A loss after the final restart is not treated as transient,
+// so a baseline can record it.
 func (r *Session) noteLoss(q rest.Request, got rest.Response) {
 	text := fmt.Sprintf("%s %s gets no complete response: %v", q.Method, r.Client.Path(q), got)
 	outcome := Transientf("%s", text)
@@ -58,13 +61,14 @@ func (r *Session) noteLoss(q rest.Request, got rest.Response) {
 	r.noResponse = true
 }
 
-// setRestarts tells a new session how many earlier runs of its case have lost a response.
+// setRestarts tells a new session how many earlier runs of its case lost a response.
 func (r *Session) setRestarts(restarts int) {
 	r.restarts = restarts
 	r.avoidsIdleConnections = restarts > 0
 }
 
-// WithSharedChild is WithChild for a result that other cases use too. After a lost response, it calls f again with another child.
+// WithSharedChild is like WithChild, for results that other cases also use. After a lost response,
+// it calls f again with a new child.
 func (r *Session) WithSharedChild(name string, f func(*Session)) {
 	for restarts := range maxRestarts + 1 {
 		var hasLoss bool

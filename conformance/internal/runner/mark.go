@@ -13,26 +13,27 @@ import (
 
 const maxErrorType = 100 // bytes
 
-// About names the wrong response. It returns o.
+// About marks the incorrect response. It returns o.
 func (o *Outcome) About(wrong rest.Response) *Outcome {
 	o.mark.Response = wrong
 	return o
 }
 
-// Wantf describes the right response. It returns o.
+// Wantf describes the expected response. It returns o.
 func (o *Outcome) Wantf(format string, args ...any) *Outcome {
 	o.mark.Expected = fmt.Sprintf(format, args...)
 	return o
 }
 
-// WithMarkOf copies the wrong response, the expected one and the facts from the result of a part of
-// the case. It returns o.
+// WithMarkOf copies the marked response, the expected response and the facts from the result of one
+// part of the case. It returns o.
 func (o *Outcome) WithMarkOf(r Result) *Outcome {
 	o.mark, o.facts = r.mark, r.Facts
 	return o
 }
 
-// MarkByDefault names the wrong response of a failure that has none yet. It returns err.
+// MarkByDefault marks wrong as the incorrect response if err is a failure with no mark yet. It
+// returns err.
 func MarkByDefault(err error, wrong rest.Response) error {
 	if o, ok := errors.AsType[*Outcome](err); ok && o.Status == Fail && !o.mark.IsSet() {
 		o.mark.Response = wrong
@@ -40,7 +41,7 @@ func MarkByDefault(err error, wrong rest.Response) error {
 	return err
 }
 
-// findMark returns the mark for the first response or failure among the arguments of a finding.
+// findMark returns the mark for the first response or outcome in args.
 func findMark(args []any) rest.Mark {
 	for _, arg := range args {
 		switch arg := arg.(type) {
@@ -53,8 +54,9 @@ func findMark(args []any) rest.Mark {
 	return rest.Mark{}
 }
 
-// addEvidence adds the requests of a case that has a problem. The title of the case describes the right
-// behaviour, so it stands for the expected response if the finding has nothing more exact.
+// addEvidence attaches the requests of a failed or inconclusive case. The case's title describes
+// the correct behavior, so it serves as the expected response unless the finding gives a more
+// specific one.
 func (r *Result) addEvidence(calls []rest.Call, title string) {
 	r.mark.Expected = cmp.Or(r.mark.Expected, title)
 	r.Exchanges = rest.Exchanges(calls[max(0, len(calls)-maxExchanges):], r.Finding)

@@ -34,8 +34,8 @@ const (
 // Outcome is an error that ends a case with a status.
 type Outcome struct {
 	Status           Status
-	level            Level // replaces the level of the case; optional
-	overridesQuality bool  // the level also replaces Quality
+	level            Level // overrides the case's level; optional
+	overridesQuality bool  // level applies even in a Quality case
 	finding          string
 	facts            Facts
 	harm             Harm
@@ -46,11 +46,10 @@ type Outcome struct {
 
 func (o *Outcome) Error() string { return o.finding }
 
-// Failf returns the *Outcome of a case that fails.
+// Failf returns the *Outcome of a failed case.
 func Failf(format string, args ...any) *Outcome { return FailAt("", format, args...) }
 
-// FailAt returns the *Outcome of a case that fails. The level replaces the level of the case, unless it
-// is empty.
+// FailAt is like Failf, but overrides the case's level unless level is empty.
 func FailAt(level Level, format string, args ...any) *Outcome {
 	return Harm("").Failf(format, args...).At(level)
 }
@@ -60,7 +59,8 @@ func Skipf(format string, args ...any) error {
 	return &Outcome{Status: Skipped, finding: fmt.Sprintf(format, args...)}
 }
 
-// SkipForOptions returns the *Outcome of a case that needs other options. It says nothing about the server, so baselines ignore it.
+// SkipForOptions returns the *Outcome of a case that needs different options to run. It says
+// nothing about the server, so baselines ignore it.
 func SkipForOptions(reason string) error {
 	return &Outcome{Status: Skipped, finding: reason, symptoms: []string{Transient}}
 }
@@ -82,11 +82,12 @@ type Result struct {
 	Finding   string
 	Facts     Facts
 	Exchanges []rest.Exchange // only if the case fails or is inconclusive
-	Commands  []string        // as Exchanges
+	Commands  []string        // likewise
 	Harm      Harm            // only if the case fails
 	Symptoms  []string
 	Duration  time.Duration
-	// ErrorStatus and ErrorType describe the error response that the finding is about, if there is one.
+	// ErrorStatus and ErrorType describe the error response that the finding is about, if there is
+	// one.
 	ErrorStatus  int
 	ErrorType    string
 	errorMessage string
@@ -96,7 +97,7 @@ type Result struct {
 	Cause Cause // of a failure, if the suite knows it
 }
 
-// NewResult converts the error that a case returns to a result.
+// NewResult converts the error returned by a case into a Result.
 func NewResult(level Level, err error) Result {
 	if err == nil {
 		return Result{Level: level, Status: Pass}
@@ -123,12 +124,13 @@ func NewResult(level Level, err error) Result {
 	return r
 }
 
-// IsSerious reports whether the result is inconclusive, or a failure above the level Quality.
+// IsSerious reports whether the result is inconclusive or a failure above the Quality level.
 func (r Result) IsSerious() bool {
 	return r.Status == Inconclusive || r.Status == Fail && r.Level != Quality
 }
 
-// Compare returns a positive number if the result r is worse than the other one, and a negative number if it is better.
+// Compare returns a positive number if r is worse than other, and a negative number if it is
+// better.
 func (r Result) Compare(other Result) int {
 	order := []Status{Skipped, Pass, Inconclusive, Fail}
 	counts := func(r Result) int { // a quality finding must not hide an inconclusive result
@@ -141,7 +143,7 @@ func (r Result) Compare(other Result) int {
 		r.Harm.Rank()-other.Harm.Rank(), r.Level.Rank()-other.Level.Rank())
 }
 
-// IsWorse reports whether the outcome a of a case with the level is worse than the outcome b.
+// IsWorse reports whether outcome a is worse than outcome b, for a case at the given level.
 func IsWorse(level Level, a, b error) bool {
 	return NewResult(level, a).Compare(NewResult(level, b)) > 0
 }

@@ -7,43 +7,44 @@ import (
 	"time"
 )
 
-// The numbers of cases that run at the same time, unless Options.Parallel is set.
+// Concurrency limits for cases, used unless Options.Parallel is set.
 const (
-	NearParallel = 4  // at the start, and for a near server
-	MaxParallel  = 64 // for a distant server
+	NearParallel = 4  // initially, and for a low-latency server
+	MaxParallel  = 64 // for a high-latency server
 )
 
 const (
-	// roundTripPerCase is the part of the round trip that allows one more case. A distant server thus gets about 250
-	// requests per second at most.
+	// Each roundTripPerCase of latency allows one more concurrent case, which caps the load on a
+	// remote server at about 250 requests per second.
 	roundTripPerCase = 4 * time.Millisecond
 	minWindow        = 16 // responses between two adjustments
-	recoveryWindows  = 4  // good windows for each further case, once the server has throttled a request
+	recoveryWindows  = 4  // good windows needed per additional case after throttling
 )
 
-// pace decides how many cases run at the same time.
+// pace adapts the number of concurrent cases to the server.
 //
-// Cases on a distant server mostly wait for the network, so more of them can run. A busy server is slow too, but it gets
-// slower with each further request. So the number grows only while the responses stay as quick as the quickest one.
+// Against a remote server, cases mostly wait on the network, so more of them can run at once. An
+// overloaded server is slow too, but gets slower with every additional request. The limit therefore
+// grows only while latency stays close to the lowest seen.
 type pace struct {
-	// requests slows down the cases that are already running when the number falls.
+	// The requests gate slows down cases that are already running when the limit drops.
 	cases, requests gate
 	isFixed         bool
-	timeout         time.Duration // of a request
-	roundTrip       time.Duration // of the request for the configuration
+	timeout         time.Duration // per request
+	roundTrip       time.Duration // latency of the configuration request
 
 	mu           sync.Mutex
 	limit        int
 	keepsAlive   bool            // a request has reused a connection
-	minLatency   time.Duration   // the shortest time of a response in a case
-	window       []time.Duration // the times of the responses since the last adjustment
+	minLatency   time.Duration   // lowest latency seen in any case
+	window       []time.Duration // latencies since the last adjustment
 	goodWindows  int
 	lastDecrease time.Time
-	// lastOverload is the last time at which the server has throttled more than NearParallel cases.
+	// lastOverload is when the server last throttled with the limit above NearParallel.
 	lastOverload time.Time
 }
 
-// newPace returns a pace with a fixed number of cases, or one that adapts if parallel is 0.
+// newPace returns a pace with a fixed limit of parallel cases, or an adaptive one if parallel is 0.
 func newPace(parallel int, roundTrip, timeout time.Duration) *pace {
 	p := &pace{isFixed: parallel > 0, roundTrip: roundTrip, minLatency: math.MaxInt64, timeout: timeout}
 	if p.isFixed {
@@ -62,7 +63,8 @@ func (p *pace) setLimit(limit int) {
 	p.requests.resize(2 * limit) // some cases send several requests at once
 }
 
-// noteThrottling halves the number of cases. Requests from before the last fall say nothing about the current number.
+// noteThrottling halves the limit. It ignores requests sent before the last decrease, which say
+// nothing about the current limit.
 func (p *pace) noteThrottling(sent time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -77,8 +79,9 @@ func (p *pace) noteThrottling(sent time.Time) {
 	p.setLimit(max(1, p.limit/2))
 }
 
-// noteResponse records the time of a response, and adjusts the number of cases about once in each round trip.
-// The time on a new connection includes its set-up, so it counts only if the server closes each connection.
+// noteResponse records a response's latency, and adjusts the limit about once per round trip.
+// Latency on a new connection includes connection setup, so it counts only if the server never
+// keeps connections alive.
 func (p *pace) noteResponse(took time.Duration, isReused bool) {
 	if p.isFixed {
 		return
@@ -102,7 +105,9 @@ func (p *pace) noteResponse(took time.Duration, isReused bool) {
 
 func (p *pace) nextLimit() int {
 	slices.Sort(p.window)
-	quick := p.window[len(p.window)/4] // the slower responses are mostly writes, which also take long on an idle server
+	// Use the lower quartile: slower responses are mostly writes, which are slow even on an idle
+	// server.
+	quick := p.window[len(p.window)/4]
 	slowest := p.window[len(p.window)-1]
 	switch {
 	case p.limit < NearParallel:
@@ -121,14 +126,15 @@ func (p *pace) nextLimit() int {
 	return p.limit
 }
 
-// hasOverloadedSince reports whether the run's own further cases may have caused throttling since a time.
+// hasOverloadedSince reports whether the run's own increased concurrency may have caused throttling
+// since start.
 func (p *pace) hasOverloadedSince(start time.Time) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return !p.lastOverload.Before(start)
 }
 
-// width returns the number of independent requests that one case may send at the same time.
+// width returns how many independent requests a single case may send concurrently.
 func (p *pace) width() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()

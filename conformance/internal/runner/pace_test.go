@@ -20,7 +20,7 @@ import (
 
 const roundTrip = 300 * time.Millisecond
 
-// runOn runs cases on a server whose responses have the statuses from respond. Each case must pass.
+// runOn runs cases against a server that takes its statuses from respond. Every case must pass.
 func runOn(t *testing.T, respond func(*http.Request) int, parallel int, cases []runner.Case) {
 	t.Helper()
 	url := pipenet.Serve(t, &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -50,7 +50,7 @@ func distant(*http.Request) int {
 	return http.StatusOK
 }
 
-// limited returns a distant server that refuses requests while it has 12 others.
+// limited simulates a remote server that rejects requests while 12 others are in flight.
 func limited(status int) func(*http.Request) int {
 	var running atomic.Int64
 	return func(r *http.Request) int {

@@ -1,4 +1,7 @@
-// Package runner runs the cases of a suite in parallel, each in its own namespaces, and removes these afterwards.
+// Package runner runs a suite's cases in parallel, each in its own namespaces, and cleans up
+// afterward.
+//
+// Start with Run. A case sends its requests through a Session and returns an Outcome.
 package runner
 
 import (
@@ -19,7 +22,7 @@ const ServerWide = "server"
 
 const (
 	maxExchanges = 40 // in a result
-	maxAttempts  = 4  // of a case that the server throttles because the run has started too many
+	maxAttempts  = 4  // for a case throttled by the run's own concurrency
 )
 
 // Options configures a run. conformance.Options describes the fields.
@@ -32,7 +35,7 @@ type Options struct {
 	schedule *schedule // nil outside Run
 }
 
-// Description describes a case for reports. conformance.Case describes the fields.
+// Description describes a case for reports. See conformance.Case for the fields.
 type Description struct {
 	ID, Title           string
 	Level               Level
@@ -44,22 +47,24 @@ type Description struct {
 // Link returns the URL of the source, or "".
 func (d Description) Link() string { return speclink.URL(d.Source) }
 
-// Case is a case for one operation.
+// Case is a runnable case for one operation.
 type Case struct {
 	Description // its Operation is an operationId or ServerWide
-	// AfterOthers is true if the case starts only after all earlier cases have ended.
+	// AfterOthers delays the case until all earlier cases have finished.
 	AfterOthers bool
-	// Alone is true if no other case runs at the same time.
+	// Alone keeps other cases from running at the same time.
 	Alone bool
-	// Pauses is true if the case waits in Session.Pause for the end of the other cases. It starts before them.
-	// A pause of a fixed length does not need it.
+	// Pauses must be set if the case uses Session.Pause to wait for the other cases to finish, and
+	// makes it start before them. A fixed-length pause doesn't need it.
 	Pauses bool
-	// IsLong is true if the case sends so many requests in turn that a late start would delay the end
-	// of the run. It starts before the other cases, so it can't have Alone or AfterOthers.
+	// IsLong marks a case that sends so many sequential requests that a late start would prolong
+	// the run. It starts before the other cases, so it can't be combined with Alone or AfterOthers.
 	IsLong bool
-	// Originals are the names of cases that test the same member. If one fails with the same harm and error status, this case is skipped.
+	// Originals names the cases that test the same field. This case is skipped if one of them fails
+	// with the same harm and error status.
 	Originals []string
-	// IsDue reports whether the other cases have found something that this case must report, even if it is not selected. Optional.
+	// IsDue, if set, reports whether other cases found something that this case must report even if
+	// it wasn't selected.
 	IsDue func() bool
 	// Run returns nil if the case passes, and an *Outcome for a failed or skipped case. Any other
 	// error makes the case inconclusive.
@@ -72,8 +77,9 @@ func (c Case) Name() string { return c.Operation + "/" + c.ID }
 // unreachableError means that the run stopped because the server no longer responds.
 type unreachableError struct{ error }
 
-// Run runs the cases. It calls onResult with the index of each finished case, from one goroutine at a time.
-// It returns the objects that it could not remove, and the network error if the server became unreachable.
+// Run runs the cases, calling onResult with the index and result of each, from one goroutine at a
+// time. It returns the objects that it couldn't remove, and the network error if the server became
+// unreachable.
 func Run(ctx context.Context, client *rest.Client, options Options, cases []Case, onResult func(int, Result)) (leftovers []string, err error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)

@@ -14,7 +14,7 @@ import (
 	"github.com/onceberg/onceberg/internal/wait"
 )
 
-// schedule starts the cases of a run.
+// schedule decides when each case of a run starts.
 type schedule struct {
 	*pace
 	// othersEnded is closed when only cases with Pauses are left.
@@ -41,7 +41,8 @@ func (s *schedule) runAll(cases []Case, run func(i int)) {
 			start(&others, i)
 		}
 	}
-	// A case that runs alone is postponed, because it would keep all later cases waiting for the longest earlier one.
+	// Cases that run alone are postponed, or all later cases would have to wait for the slowest
+	// earlier one.
 	var postponed []int
 	finishEarlier := func() {
 		others.Wait()
@@ -66,7 +67,7 @@ func (s *schedule) runAll(cases []Case, run func(i int)) {
 	pausing.Wait()
 }
 
-// repeatAfterOverload runs a case again if too many other cases have left it without a verdict.
+// repeatAfterOverload reruns a case that was inconclusive because the run overloaded the server.
 func (s *schedule) repeatAfterOverload(run func(attempt int) Result) (result Result) {
 	started := time.Now()
 	for attempt := range maxAttempts {
@@ -75,18 +76,19 @@ func (s *schedule) repeatAfterOverload(run func(attempt int) Result) (result Res
 		if !isThrottled || !s.hasOverloadedSince(started) {
 			break
 		}
-		// The case waits until the number of running cases has fallen to the new limit.
+		// Wait until the number of running cases drops to the new limit.
 		s.cases.leave()
 		s.cases.enter(true)
 	}
 	return result
 }
 
-// Pause lets another case run in the place of this one. It returns when the time least has passed and all cases without
-// Pauses have ended, or when the time most has passed. Only a case of Run may call it, from one goroutine.
+// Pause yields the case's slot to another case. It returns once least has elapsed and all cases
+// without Pauses have finished, or once most has elapsed. It may only be called by a case started
+// by Run, from a single goroutine.
 func (r *Session) Pause(least, most time.Duration) error {
 	if r.loss != nil {
-		return r.loss // the case starts again, so the wait would be useless
+		return r.loss // the case will restart, so waiting is pointless
 	}
 	s := r.Options.schedule
 	r.isUrgent = true
@@ -105,7 +107,8 @@ func (r *Session) Pause(least, most time.Duration) error {
 	return context.Cause(r.Ctx)
 }
 
-// Width returns the number of independent requests that the case may send at the same time. It is 1 unless the server is distant.
+// Width returns how many independent requests the case may send concurrently. It is 1 unless
+// latency is high.
 func (r *Session) Width() int {
 	if r.Options.schedule == nil {
 		return 1
@@ -113,7 +116,8 @@ func (r *Session) Width() int {
 	return r.Options.schedule.width()
 }
 
-// Each calls f with the numbers from 0 to n-1, of which Width calls run at the same time. f may call Send, but must not set r.Err.
+// Each calls f for 0 through n-1, running up to Width calls concurrently. f may call Send, but must
+// not set r.Err.
 func (r *Session) Each(n int, f func(i int)) {
 	var slots gate
 	var running sync.WaitGroup
@@ -128,7 +132,8 @@ func (r *Session) Each(n int, f func(i int)) {
 	running.Wait()
 }
 
-// waitForSlot waits until the run may send a further request. The requests of a race must overlap, so they do not wait.
+// waitForSlot blocks until the session may send a request. Requests in a race must overlap, so they
+// never wait.
 func (r *Session) waitForSlot(o rest.SendOptions) (done func()) {
 	if r.holdsSlot || o.IsConcurrent() {
 		return func() {}
@@ -136,7 +141,7 @@ func (r *Session) waitForSlot(o rest.SendOptions) (done func()) {
 	return r.Options.schedule.acquireSlot(r.isUrgent)
 }
 
-// acquireSlot waits for a free slot for requests. A nil schedule has no limit.
+// acquireSlot waits for a free request slot. A nil schedule imposes no limit.
 func (s *schedule) acquireSlot(isUrgent bool) (done func()) {
 	if s == nil {
 		return func() {}
@@ -145,13 +150,13 @@ func (s *schedule) acquireSlot(isUrgent bool) (done func()) {
 	return s.requests.leave
 }
 
-// sendAndMeasure sends a request, and adjusts the pace of the run to the response.
+// sendAndMeasure sends a request and uses the response to adjust the run's pace.
 func (r *Session) sendAndMeasure(q rest.Request, o rest.SendOptions, isRetry bool) rest.Response {
 	provokes503 := isRetry || o.IsConcurrent() || o.InvalidCredentials
 	var isReused atomic.Bool
 	ctx := httptrace.WithClientTrace(r.Ctx, &httptrace.ClientTrace{GotConn: func(c httptrace.GotConnInfo) { isReused.Store(c.Reused) }})
 	sent := time.Now()
-	// After an interrupt, the running request must end before CleanUp removes its effect.
+	// After an interrupt, the in-flight request must finish before CleanUp removes its effect.
 	got := o.Via.Send(context.WithoutCancel(ctx), q, o)
 	switch s := r.Options.schedule; {
 	case s == nil:
@@ -160,13 +165,13 @@ func (r *Session) sendAndMeasure(q rest.Request, o rest.SendOptions, isRetry boo
 	case provokes503, got.IsStateUnknown():
 	case got.IsThrottled():
 		s.noteThrottling(sent)
-	case got.OK(): // a gateway near the client can refuse a request without a round trip to the server
+	case got.OK(): // a nearby gateway can return errors without reaching the server
 		s.noteResponse(time.Since(sent), isReused.Load())
 	}
 	return got
 }
 
-// reusesKey records the key of a request, and reports whether the session has sent it before.
+// reusesKey records a request's key and reports whether the session has sent it before.
 func (r *Session) reusesKey(o rest.SendOptions) bool {
 	if o.Keys == nil {
 		return false

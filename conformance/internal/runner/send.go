@@ -17,15 +17,15 @@ import (
 )
 
 const (
-	maxCalls   = 400 // that a session keeps for the report
+	maxCalls   = 400 // kept per session for the report
 	maxBackoff = 2 * time.Second
 )
 
-// ErrBusy is the error of a response that still asks for a retry when the retry timeout expires.
+// ErrBusy means that the server was still asking for a retry when the retry timeout expired.
 var ErrBusy = errors.New("the server is still busy")
 
-// Send sends a request. If the server is busy and a retry is allowed, it retries for Options.RetryTimeout.
-// Without a final response the case is inconclusive, whatever it returns.
+// Send sends a request, retrying for up to Options.RetryTimeout if the server is busy and a retry
+// is safe. If no final response arrives, the case is inconclusive regardless of what it returns.
 func (r *Session) Send(q rest.Request, o rest.SendOptions) rest.Response {
 	return r.SendWithin(q, o, func() time.Duration { return r.Options.RetryTimeout })
 }
@@ -64,14 +64,15 @@ func (r *Session) SendWithin(q rest.Request, o rest.SendOptions, timeout func() 
 	}
 }
 
-// Decide makes the result of the case count although Send got no final response. The case must have shown that the
-// server was available and the token was valid.
+// Decide makes the case's result count even though Send got no final response. The case must first
+// have shown that the server was available and the token valid.
 func (r *Session) Decide() { r.undecided = nil }
 
-// Doubt returns an error if a refused request may have been applied. A failure of the case then proves nothing.
+// Doubt returns an error if a rejected request may have been applied, in which case a failure
+// proves nothing.
 func (r *Session) Doubt() error { return r.doubt }
 
-// Conclude returns the outcome of a case that has returned err.
+// Conclude returns the final outcome of a case that returned err.
 func (r *Session) Conclude(err error) error {
 	err = cmp.Or(r.loss, r.undecided, r.Err, err)
 	if NewResult("", err).Status == Fail {
@@ -80,7 +81,7 @@ func (r *Session) Conclude(err error) error {
 	return err
 }
 
-// SendOnce sends a request, and does not retry it after any response.
+// SendOnce is like Send, but doesn't retry once it has a response.
 func (r *Session) SendOnce(q rest.Request, o rest.SendOptions) rest.Response {
 	if err := cmp.Or(r.Err, context.Cause(r.Ctx)); err != nil {
 		return rest.Response{Err: err}
@@ -95,7 +96,7 @@ func (r *Session) SendOnce(q rest.Request, o rest.SendOptions) rest.Response {
 	return call.Response
 }
 
-// record keeps a call for the report, and notes the objects that CleanUp must remove.
+// record saves a call for the report and tracks the objects that CleanUp must remove.
 func (r *Session) record(call rest.Call) {
 	q, got := call.Request, call.Response
 	var table struct {

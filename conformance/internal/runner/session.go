@@ -14,51 +14,54 @@ import (
 	"github.com/onceberg/onceberg/generated"
 )
 
-// Session sends the requests of one case. It has its own namespaces.
+// Session sends the requests of one case and owns the namespaces that it creates.
 type Session struct {
 	Ctx     context.Context
 	Client  *rest.Client
 	Options Options
-	// Nodes are the nodes of a cluster. CleanUp visits each, because they may not share their data. Optional.
+	// Nodes optionally lists a cluster's nodes. CleanUp visits each one, because they might not
+	// share their data.
 	Nodes []*rest.Client
-	// Err is the first error of SendOrSetError and Get. It is the result of the case, and the
-	// following requests fail without being sent.
+	// Err is the first error from SendOrSetError or Get. It becomes the case's result, and later
+	// requests fail without being sent.
 	Err error
-	// OnResponse is called for each response, also concurrently. Optional.
+	// OnResponse, if set, is called for each response, possibly concurrently.
 	OnResponse func(rest.Call)
-	// MayRepeatAll is true if a second execution of any request is harmless, so that it can be sent again after a lost response.
+	// MayRepeatAll is true if every request is safe to execute twice, and so can be resent after a
+	// lost response.
 	MayRepeatAll bool
-	// ExpectsOutages is true if the case stops servers, and handles lost responses itself.
+	// ExpectsOutages is true if the case stops servers and handles lost responses itself.
 	ExpectsOutages bool
 
-	restarts              int  // the number of earlier runs of the case that have lost a response
+	restarts              int  // earlier runs of the case that lost a response
 	avoidsIdleConnections bool // each mutation gets a new connection
 
-	name            string // the beginning of the names of its namespaces
-	isUrgent        bool   // its requests have a deadline, so they precede those of other sessions
-	holdsSlot       bool   // its requests do not wait for those of other sessions
-	removesSerially bool   // a clean-up has failed, perhaps because of its concurrent requests
+	name            string // prefix of the session's namespace names
+	isUrgent        bool   // requests have a deadline, so they jump the queue
+	holdsSlot       bool   // requests don't wait for a slot
+	removesSerially bool   // a cleanup attempt failed, perhaps due to concurrency
 	sentKeys        sync.Map
 
-	mu sync.Mutex // because Send is called concurrently
-	// Calls are the last requests, for the report. Use them only while no request is running.
+	mu sync.Mutex // Send may be called concurrently
+	// Calls holds the most recent requests, for the report. Access it only while no request is in
+	// flight.
 	Calls         []rest.Call
-	undecided     error // replaces any result: a request got no final response
-	loss          error // replaces any result: a response was lost
+	undecided     error // overrides any result: a request got no final response
+	loss          error // overrides any result: a response was lost
 	hasLoss       bool  // in the session or in a child
-	doubt         error // replaces a failure: a refused request may have been applied
+	doubt         error // overrides a failure: a rejected request may have been applied
 	noResponse    bool  // to at least one request
 	forbidden     bool  // at least one request got 403
-	mayHaveData   bool  // at least one POST was not refused
+	mayHaveData   bool  // at least one POST was not rejected
 	namespaces    []string
 	metadataFiles map[string]string // of tables, by UUID
 	tablesDropped bool              // without deleting their files
-	hasNoViews    bool              // the session has sent all requests for its namespaces, and none can have created a view
-	orphans       []string          // files that CleanUp cannot delete any more
+	hasNoViews    bool              // it sent every request to its namespaces, and none could create a view
+	orphans       []string          // files that CleanUp can no longer delete
 	leftovers     []string          // of child sessions and invalid requests
 }
 
-// NewSession returns a session whose namespaces have a random name. Call CleanUp after its last request.
+// NewSession returns a session with randomly named namespaces. Call CleanUp after its last request.
 func NewSession(ctx context.Context, client *rest.Client, options Options) *Session {
 	return &Session{Ctx: ctx, Client: client, Options: options, name: newRunName(), avoidsIdleConnections: true}
 }
@@ -67,12 +70,13 @@ func newRunName() string { return "conform_" + strings.ToLower(rand.Text()[:6]) 
 
 var namespaceName = regexp.MustCompile(`conform_[a-z0-9]{6}_[a-z0-9_]+`)
 
-// MaskNamespaces replaces the namespaces of a run in a finding, so that two cases with the same problem have the same text.
+// MaskNamespaces replaces a run's namespace names in a finding with a placeholder, so that the same
+// problem reads the same in different cases.
 func MaskNamespaces(finding string) string {
 	return namespaceName.ReplaceAllString(finding, "NAMESPACE")
 }
 
-// WithChild calls f with a session that has other namespaces, and removes them afterwards.
+// WithChild calls f with a child session that has its own namespaces, and removes them afterward.
 func (r *Session) WithChild(name string, f func(*Session)) {
 	child := &Session{Ctx: r.Ctx, Client: r.Client, Nodes: r.Nodes, Options: r.Options, name: r.name + "_" + strings.ToLower(name) + "_"}
 	child.hasNoViews = r.Nodes == nil
@@ -83,11 +87,11 @@ func (r *Session) WithChild(name string, f func(*Session)) {
 	r.leftovers = append(r.leftovers, child.CleanUp()...)
 }
 
-// NewNamespaceName returns an unused name. CleanUp removes the namespace.
+// NewNamespaceName returns an unused namespace name and registers it for CleanUp.
 func (r *Session) NewNamespaceName() string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	const letters = 25 // z marks each further round, so that no name begins with another name
+	const letters = 25 // z marks each wraparound, so that no name is a prefix of another
 	name := fmt.Sprintf("%s%s%c", r.name, strings.Repeat("z", len(r.namespaces)/letters), 'a'+len(r.namespaces)%letters)
 	if parent := r.Client.Target.ParentNamespace; parent != "" {
 		name = parent + "." + name
@@ -96,7 +100,8 @@ func (r *Session) NewNamespaceName() string {
 	return name
 }
 
-// TrackNamespace makes CleanUp remove a namespace whose name begins with a result of NewNamespaceName. It returns the name.
+// TrackNamespace registers a namespace for CleanUp and returns its name, which must start with a
+// result of NewNamespaceName.
 func (r *Session) TrackNamespace(name string) string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -104,7 +109,7 @@ func (r *Session) TrackNamespace(name string) string {
 	return name
 }
 
-// SendOrSetError sends a request that prepares the case. If it fails, it sets r.Err.
+// SendOrSetError sends a setup request, and sets r.Err if it fails.
 func (r *Session) SendOrSetError(q rest.Request) rest.Response {
 	got := r.Send(q, rest.SendOptions{})
 	if !got.OK() {
@@ -113,7 +118,7 @@ func (r *Session) SendOrSetError(q rest.Request) rest.Response {
 	return got
 }
 
-// setError sets r.Err to the failure of a request, unless r.Err contains an earlier failure.
+// setError records a failed request in r.Err, unless r.Err is already set.
 func (r *Session) setError(q rest.Request, got rest.Response) {
 	if r.Err != nil {
 		return
@@ -130,8 +135,8 @@ func (r *Session) setError(q rest.Request, got rest.Response) {
 	}
 }
 
-// RequireAdvertised returns an error if the server does not advertise one of the operations. The error
-// skips the case.
+// RequireAdvertised returns an error that skips the case unless the server advertises all of the
+// operations or Options.All is set.
 func (r *Session) RequireAdvertised(ids ...string) error {
 	for _, id := range ids {
 		if !r.Options.All && !r.Client.Advertises(generated.FindOperation(id)) {

@@ -39,7 +39,7 @@ func (o *Outcome) WantStatus(status int) *Outcome {
 	return o.Wantf("%d", status)
 }
 
-const messageWords = 4 // of an error message in a signature; the later words often name an object
+const messageWords = 4 // error message words used in a signature; later ones often name an object
 
 var (
 	// variablePart matches quoted text, the kind of an object, and words that look like a name, a

@@ -1,4 +1,4 @@
-// Package speclink converts the source of a case to the URL of that part of its specification.
+// Package speclink turns a case's citation into a link to that part of the spec.
 package speclink
 
 import (
@@ -9,16 +9,17 @@ import (
 // RESTSpec is the revision of the REST spec that the cases follow.
 const RESTSpec = "https://github.com/apache/iceberg/blob/0e7a36d48f/open-api/rest-catalog-open-api.yaml"
 
-// lines has a line "operation loadTable=1000" for each part of RESTSpec that a case cites. TestCorpusLinks of package
-// conformance checks the file, and writes it with -update.
+// lines maps each cited part of RESTSpec to its line number, as in "operation loadTable=1000".
+// TestCorpusLinks in package conformance checks the file, and regenerates it with -update.
 //
 //go:embed lines.txt
 var lines string
 
-// searchableLines has a line end before each line.
+// searchableLines starts with a newline, so that every entry is preceded by one.
 var searchableLines = "\n" + lines
 
-// URL returns the address of a source such as "rest-catalog-open-api.yaml, schema PageToken", or "" for an unknown document.
+// URL returns the link for a source such as "rest-catalog-open-api.yaml, schema PageToken", or ""
+// if the document is unknown.
 func URL(source string) string {
 	document, part, _ := strings.Cut(source, ", ")
 	part, _, _ = strings.Cut(part, ", ")

@@ -15,7 +15,7 @@ import (
 	"github.com/google/uuid"
 )
 
-// Behaviours that need several requests, or the state of the catalog.
+// This file contains behaviors that span several requests or depend on the catalog's state.
 
 func succeed(*call) *response { return jsonResponse("{}") }
 
@@ -36,8 +36,8 @@ func objectPath(kind string, identifier any) string {
 	return fmt.Sprintf("/v1/namespaces/%s/%s/%s", strings.Join(levels, "%1F"), kind, url.PathEscape(fmt.Sprint(object(identifier)["name"])))
 }
 
-// inRace applies a behaviour to the requests that the suite sends at the same time as others, except for the first of them.
-// It reads this from the User-Agent, so the speed of the machine does not matter. TestRacesOverlap checks that they overlap.
+// inRace applies b to all but the first of the requests in a race. It identifies them by
+// User-Agent, so machine speed doesn't matter. TestRacesOverlap checks that they really overlap.
 func inRace(b behaviour) behaviour {
 	return when(func(c *call) bool { return isInRace(c) && !strings.HasSuffix(c.UserAgent(), " 1)") }, b)
 }
@@ -47,7 +47,7 @@ func isInRace(c *call) bool { return strings.Contains(c.UserAgent(), "concurrent
 // subject returns the path of the object that a call concerns, or "" for other calls.
 type subject func(*call) string
 
-// afterwards applies a behaviour to the calls whose subject was the subject of an earlier call.
+// afterwards applies b to calls whose subject was also the subject of an earlier call.
 func afterwards(earlier, later subject, b behaviour) behaviour {
 	var seen sync.Map
 	return when(func(c *call) bool {
@@ -116,7 +116,8 @@ func onUsedSequenceNumber(b behaviour) behaviour {
 	}
 }
 
-// acceptUsedSequenceNumbers stores the loser of a race under a high number, and shows the number that it has sent.
+// acceptUsedSequenceNumbers stores the loser of a race under a high sequence number, but reports
+// the number that it sent.
 func acceptUsedSequenceNumbers() behaviour {
 	return firstOf(
 		containing("add-snapshot", inRace(onUsedSequenceNumber(rewrite(`"sequence-number":`, `"sequence-number":7777`)))),
@@ -168,7 +169,8 @@ func keepLastChanges(c *call) {
 	c.body["table-changes"] = slices.Collect(maps.Values(last))
 }
 
-// deleteMetadataEarly makes the first table of a refused transaction unreadable if it deletes old metadata files.
+// deleteMetadataEarly makes the first table of a rejected transaction unreadable if that table
+// deletes old metadata files.
 func deleteMetadataEarly(c *call) *response {
 	a := c.forward()
 	if changes := list(c.body["table-changes"]); a.status >= 400 && len(changes) > 0 {
@@ -180,7 +182,7 @@ func deleteMetadataEarly(c *call) *response {
 	return a
 }
 
-// editList returns the whole list of the catalog after a change of its entries.
+// editList returns the catalog's complete list, with its entries modified by edit.
 func editList(c *call, edit func(body members, entries []any) []any) *response {
 	query := c.URL.Query()
 	query.Del("pageToken")
@@ -210,7 +212,7 @@ func paginateByPosition(c *call) *response {
 	})
 }
 
-// cacheLoads keeps the first response to each load for ever, separately for each node.
+// cacheLoads caches the first response to each load forever, separately for each node.
 func cacheLoads(node func(*call) string) behaviour {
 	var cache sync.Map
 	return on("loadTable|loadView", func(c *call) *response {
@@ -223,7 +225,8 @@ func cacheLoads(node func(*call) string) behaviour {
 	})
 }
 
-// cachePerConnection has a node for each connection. A node empties its cache only after its own changes.
+// cachePerConnection simulates one node per connection, each of which invalidates its cache only
+// after its own changes.
 func cachePerConnection() behaviour {
 	var changes sync.Map
 	return firstOf(

@@ -9,7 +9,7 @@ import (
 	"github.com/onceberg/onceberg/conformance"
 )
 
-// replayKeys gives a catalog a simple support for keys. onRetry can replace the response to a retry.
+// replayKeys adds basic key support to a catalog. onRetry can override the response to a retry.
 func replayKeys(onRetry behaviour) behaviour {
 	var mu sync.Mutex
 	stored := map[string]response{}

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// catalogFault is a fault of a catalog that has nothing to do with keys.
+// catalogFault is an injected catalog bug that is unrelated to keys.
 type catalogFault struct {
 	name string
 	// fails is a regular expression for the whole names of cases. Each of them must fail.

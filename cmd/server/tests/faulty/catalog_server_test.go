@@ -26,12 +26,12 @@ type call struct {
 	catalog   http.Handler
 }
 
-// behaviour returns the response of a server to a call, or nil to forward the call with its changes.
+// behaviour returns the server's response to a call, or nil to forward the possibly modified call.
 type behaviour func(*call) *response
 
 var pathParameter = regexp.MustCompile(`\{[^/]+\}`)
 
-// startCatalog starts a server that changes the behaviour of a correct catalog, and returns its URL.
+// startCatalog starts a server that applies b in front of a correct catalog, and returns its URL.
 func startCatalog(t *testing.T, catalog http.Handler, b behaviour) string {
 	t.Helper()
 	server := httptest.NewServer(withBehaviour(catalog, b))
@@ -98,7 +98,7 @@ func jsonResponse(body string) *response {
 	return &response{http.StatusOK, http.Header{"Content-Type": {"application/json"}}, []byte(body)}
 }
 
-// on limits a behaviour to the operations whose whole ID matches a regular expression.
+// on restricts b to operations whose entire ID matches a regular expression.
 func on(operations string, b behaviour) behaviour {
 	pattern := regexp.MustCompile("^(" + operations + ")$")
 	return when(func(c *call) bool { return pattern.MatchString(c.operation) }, b)
@@ -113,13 +113,14 @@ func when(condition func(*call) bool, b behaviour) behaviour {
 	}
 }
 
-// containing limits a behaviour to the requests whose body matches a regular expression. Members are in alphabetical order.
+// containing restricts b to requests whose body matches a regular expression. The body's fields are
+// in alphabetical order.
 func containing(expression string, b behaviour) behaviour {
 	pattern := regexp.MustCompile(expression)
 	return when(func(c *call) bool { return pattern.MatchString(c.text) }, b)
 }
 
-// firstOf applies the behaviours until one returns a response.
+// firstOf applies the behaviors in order until one returns a response.
 func firstOf(behaviours ...behaviour) behaviour {
 	return func(c *call) *response {
 		for _, b := range behaviours {
@@ -131,7 +132,7 @@ func firstOf(behaviours ...behaviour) behaviour {
 	}
 }
 
-// respond responds with a status, and does not call the catalog.
+// respond returns the given status without calling the catalog.
 func respond(status int) behaviour {
 	return func(*call) *response { return errorResponse(status, "SomeException", "Some message") }
 }
@@ -159,7 +160,7 @@ func rewriteResponse(expression, replacement string) behaviour {
 	}
 }
 
-// insteadOf applies a behaviour after the catalog has responded with the status.
+// insteadOf applies b after the catalog returns the given status.
 func insteadOf(status int, b behaviour) behaviour {
 	return func(c *call) *response {
 		if a := c.forward(); a.status != status {
@@ -188,7 +189,7 @@ func ignoreMembers(names ...string) behaviour {
 	})
 }
 
-// needs responds with 500 to a request without an optional member.
+// needs returns 500 for a request that omits an optional field.
 func needs(member string) behaviour {
 	return when(func(c *call) bool { return c.body[member] == nil }, respond(500))
 }
@@ -233,7 +234,8 @@ func doubtConflictsAfterExpiry() behaviour {
 		when(hasExpired, insteadOf(409, stateUnknown)))
 }
 
-// loseFilesOfDrops refuses to register the file of a table after the operation has removed the table.
+// loseFilesOfDrops rejects the registration of a table's metadata file once the given operation has
+// removed the table.
 func loseFilesOfDrops(operation string) behaviour {
 	var deleted sync.Map
 	return firstOf(

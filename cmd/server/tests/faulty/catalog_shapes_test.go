@@ -11,7 +11,7 @@ import (
 	"github.com/onceberg/onceberg/conformance"
 )
 
-// shapeFaults show only for the requests that engines send, and not for minimal ones.
+// shapeFaults appear only with the requests that engines send, not with minimal ones.
 func shapeFaults() []catalogFault {
 	return slices.Concat(listFaults, numberingFaults, engineFaults, sharedNameFaults())
 }
@@ -80,7 +80,7 @@ var engineFaults = []catalogFault{
 	{"fails on a schema in a transaction", ".*/engine-alter", on("commitTransaction", containing(`add-snapshot.*add-schema`, respond(500)))},
 }
 
-// editLists changes each list with a name in the request body.
+// editLists applies edit to every list with the given name in the request body.
 func editLists(name string, edit func([]any) []any) behaviour {
 	var visit func(value any)
 	visit = func(value any) {
@@ -101,7 +101,7 @@ func cutLists(name string, length int) behaviour {
 	return editLists(name, func(elements []any) []any { return elements[:min(length, len(elements))] })
 }
 
-// keepOnePer imitates a server that reads a list into a map, with a member of the elements as the key.
+// keepOnePer simulates a server that reads a list into a map, keyed by one field of its elements.
 func keepOnePer(name, key string) behaviour {
 	return editLists(name, func(elements []any) []any {
 		counts := map[any]int{}
@@ -113,7 +113,7 @@ func keepOnePer(name, key string) behaviour {
 	})
 }
 
-// applyFirst ignores the updates with an action after the first n of a commit.
+// applyFirst ignores all but the first n updates with the given action in a commit.
 func applyFirst(action string, n int) behaviour {
 	return editLists("updates", func(updates []any) []any {
 		count := 0
@@ -127,7 +127,8 @@ func applyFirst(action string, n int) behaviour {
 	})
 }
 
-// sharedNameFaults imitate a unique index on the names of all kinds, whose violation one request does not expect.
+// sharedNameFaults simulate a unique index on names across all kinds of objects, where one request
+// doesn't handle a violation.
 func sharedNameFaults() (faults []catalogFault) {
 	for _, c := range conformance.CatalogCases() {
 		form, held, isSharedName := strings.Cut(c.ID, "named-like-")
@@ -142,7 +143,7 @@ func sharedNameFaults() (faults []catalogFault) {
 	return faults
 }
 
-// form returns the beginning of the IDs of the cases for this kind of request.
+// form returns the prefix of the case IDs for this kind of request.
 func (c *call) form() string {
 	switch {
 	case c.body["stage-create"] == true, strings.Contains(c.text, "assert-create"):
@@ -155,7 +156,8 @@ func (c *call) form() string {
 	return ""
 }
 
-// isNameHeldBy reports whether an object of a kind has the name that the call gives to another object.
+// isNameHeldBy reports whether an object of the given kind already has the name that the call
+// assigns.
 func (c *call) isNameHeldBy(kind string) bool {
 	var levels []string
 	for _, level := range c.newName() {

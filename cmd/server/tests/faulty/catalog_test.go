@@ -47,8 +47,9 @@ func runCatalog(t *testing.T, url string, options conformance.Options) *conforma
 
 var formatPrefix = regexp.MustCompile(`/v[13]-`)
 
-// failingCases returns the names of the cases that must find the fault. The copy of a case in another format must
-// find the same faults, but runs only for the first of them, unless the fault names it.
+// failingCases returns the names of the cases that must detect the fault. A case's copy for another
+// format version must detect the same faults, but runs only for the first of them unless the fault
+// names it.
 func (f catalogFault) failingCases(covered []string) (names []string) {
 	pattern := regexp.MustCompile("^(" + f.fails + ")$")
 	for _, c := range conformance.CatalogCases() {
@@ -98,7 +99,8 @@ func TestCatalogFaults(t *testing.T) {
 	expectNoHiddenFinding(t, reports...)
 }
 
-// minimalCatalog lacks the features that the spec makes optional, and uses the forms of errors that the spec also allows.
+// minimalCatalog lacks the spec's optional features, and uses the alternative error formats that
+// the spec allows.
 var minimalCatalog = firstOf(
 	on("createNamespace", firstOf(ignoreMembers("properties"), containing(`"namespace":\["\w*(",|[^\w"])`, respond(400)))),
 	on("updateProperties|planTableScan", respond(406)),

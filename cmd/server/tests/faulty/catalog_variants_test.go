@@ -9,7 +9,8 @@ import (
 	"github.com/onceberg/onceberg/conformance"
 )
 
-// variantFaults concern valid requests that are unusual: omitted members, limits of types, other formats and similar names.
+// variantFaults affect valid but unusual requests: omitted fields, boundary values, other format
+// versions and similar names.
 var variantFaults = []catalogFault{
 	// The suite names the objects of its variants variant1, variant2 and so on.
 	{"fails on each variant", `.*/(omit-.*|values(-.*)?|(v\d-)?all-(types|transforms|defaults))`, failOnVariants},
@@ -85,8 +86,8 @@ func failOnVariants(c *call) *response {
 	return respond(500)(c)
 }
 
-// failOnSamples responds with 500 to each request for the objects that the suite names sample1, and to each list and
-// update of properties, whose requests lack that name.
+// failOnSamples returns 500 for every request on objects named sample1, and for every list and
+// property update, since those requests don't contain the name.
 func failOnSamples(c *call) *response {
 	request := c.URL.RequestURI() + c.text
 	isPreparation := (c.operation == "createTable" || c.operation == "createView") && isUsualCreation(c)
@@ -102,7 +103,7 @@ var wrongLogTimes = editMetadata(func(m members) {
 	}
 })
 
-// refuseByPrefix refuses to create a table whose location begins with that of an earlier table.
+// refuseByPrefix rejects a new table whose location starts with that of an earlier table.
 func refuseByPrefix() behaviour {
 	var locations sync.Map
 	return on("createTable", func(c *call) *response {
@@ -118,7 +119,7 @@ func refuseByPrefix() behaviour {
 	})
 }
 
-// purgeByPrefix refuses to register the files whose names begin with the location of a purged table.
+// purgeByPrefix rejects the registration of files whose paths start with a purged table's location.
 func purgeByPrefix() behaviour {
 	var purged atomic.Pointer[string]
 	return func(c *call) *response {

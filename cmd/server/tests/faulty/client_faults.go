@@ -86,7 +86,7 @@ var clientFaults = []Fault{
 	},
 }
 
-// shortRetryTimeout is for servers on which no retry succeeds, so that waiting longer changes nothing.
+// shortRetryTimeout is for servers on which no retry ever succeeds, so waiting longer is pointless.
 const shortRetryTimeout = 200 * time.Millisecond
 
 // looksExpired reports whether the timestamp in a key is older than the advertised lifetime.

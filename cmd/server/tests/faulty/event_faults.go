@@ -11,10 +11,11 @@ import (
 	"time"
 )
 
-// commitCases select all cases of updateTable, and the cases of the server that retry a commit.
+// commitCases selects all updateTable cases, and the server-wide cases that retry a commit.
 var commitCases = []string{"updateTable", "server/quick-retry", "server/many-commits"}
 
-// eventFaults show only with a certain kind of first attempt, or after a certain event before the retry.
+// eventFaults appear only with a particular kind of first attempt, or after a particular event
+// before the retry.
 var eventFaults = []Fault{
 	{
 		Name: "does not store a commit that changes nothing", Fails: []string{"no-change"}, Operations: commitCases,
@@ -84,7 +85,7 @@ var eventFaults = []Fault{
 		install: replayCurrentTable(func(_, current *response) bool { return current.status == http.StatusOK }),
 	},
 	{
-		// This is no fault, because the specification allows it.
+		// Not a bug: the spec allows this.
 		Name: "replays the newer state of the same table", Operations: commitCases, QualityOnly: true,
 		install: replayCurrentTable(func(stored, current *response) bool { return stored.table().UUID == current.table().UUID }),
 	},
@@ -113,7 +114,7 @@ var eventFaults = []Fault{
 	},
 }
 
-// tableMetadata has the members of a table's metadata that the faults compare.
+// tableMetadata holds the table metadata fields that the faults compare.
 type tableMetadata struct {
 	UUID       string            `json:"table-uuid"`
 	Properties map[string]string `json:"properties"`
@@ -136,7 +137,7 @@ func (g *guard) hasRecord(r *http.Request) bool {
 	return g.records[r.Header.Get("Idempotency-Key")] != nil
 }
 
-// forgetCommits deletes the records of the successful commits to a path, except for the newest ones.
+// forgetCommits deletes the records of successful commits to path, except for the newest keep.
 func (g *guard) forgetCommits(path string, keep int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -156,7 +157,8 @@ func (g *guard) forgetCommits(path string, keep int) {
 	}
 }
 
-// forgetNoOpCommits deletes the record of a commit that removes a property which the table does not have.
+// forgetNoOpCommits discards the table's commit records after a commit that removes a nonexistent
+// property.
 func forgetNoOpCommits(g *guard, w http.ResponseWriter, r *http.Request) {
 	q := readRequest(r)
 	if !strings.Contains(q.body, "remove-properties") {
@@ -171,7 +173,8 @@ func forgetNoOpCommits(g *guard, w http.ResponseWriter, r *http.Request) {
 	a.send(w)
 }
 
-// keepLastKeys returns an install function. The server keeps only the last keys of each object whose path contains the text.
+// keepLastKeys returns an install function for a server that keeps only the latest keys of each
+// object whose path contains text.
 func keepLastKeys(text string, keep int) func(*guard) http.Handler {
 	return addMiddleware(func(g *guard, w http.ResponseWriter, r *http.Request) {
 		a := serve(g, r)
@@ -182,7 +185,8 @@ func keepLastKeys(text string, keep int) func(*guard) http.Handler {
 	})
 }
 
-// forgetKeysOf returns an install function. After a request, the server loses the keys of the table whose path the function returns.
+// forgetKeysOf returns an install function for a server that, after a successful request, loses the
+// keys of the table whose path table returns.
 func forgetKeysOf(table func(request) string) func(*guard) http.Handler {
 	return addMiddleware(func(g *guard, w http.ResponseWriter, r *http.Request) {
 		path := table(readRequest(r))
@@ -214,10 +218,11 @@ func purgedTable(q request) string {
 	return q.path
 }
 
-// failReplaysAfterPurge imitates a server whose replays need a file that a purge deletes a little after its response.
+// failReplaysAfterPurge simulates a server whose replays depend on a file that a purge deletes
+// shortly after responding.
 func failReplaysAfterPurge(g *guard) http.Handler {
 	const purgeTime = 500 * time.Millisecond
-	var purges sync.Map // the start of each purge, by the path of its table
+	var purges sync.Map // purge start times by table path
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		q := readRequest(r)
 		if path := purgedTable(q); path != "" {
@@ -241,8 +246,9 @@ func createdTable(q request) string {
 	return q.path + "/" + body.Name
 }
 
-// replayCurrentTable returns an install function. For the replay of a commit to an existing table, the server loads the table.
-// If it has changed and prefers returns true, the client gets the response of that load.
+// replayCurrentTable returns an install function for a server that reloads the table when it
+// replays a commit to an existing table. If the table has changed and prefers returns true, the
+// client gets the load's response instead.
 func replayCurrentTable(prefers func(stored, current *response) bool) func(*guard) http.Handler {
 	return addMiddleware(func(g *guard, w http.ResponseWriter, r *http.Request) {
 		q := readRequest(r)

@@ -15,15 +15,15 @@ import (
 	"github.com/onceberg/onceberg/conformance"
 )
 
-// Fault is a fault of a server.
+// Fault is a bug to inject into a server, with the results that the suite must report for it.
 type Fault struct {
 	Name string
-	// Fails contains the cases that must fail. MayFail contains the cases whose result depends on the
-	// timing. All other cases must pass.
+	// Fails lists the cases that must fail, and MayFail those whose result depends on timing. All
+	// other cases must pass.
 	Fails, MayFail []string
-	// NewlyFails contains the cases of Fails that release 0.9 could not decide. Optional.
+	// NewlyFails lists the cases in Fails that were inconclusive in release 0.9. Optional.
 	NewlyFails []string
-	// Operations contains the operations to test. Default: createTable, updateTable and dropTable.
+	// Operations lists the operations to test. Default: createTable, updateTable and dropTable.
 	Operations []string
 	// Inconclusive is true if the fault makes some cases inconclusive.
 	Inconclusive bool
@@ -33,12 +33,12 @@ type Fault struct {
 	Golden string
 	// Parent is the namespace for conformance.Target.ParentNamespace. Optional.
 	Parent string
-	// Finding is a text that the finding of every failed case must contain. Optional.
+	// Finding is a substring that every failed case's finding must contain. Optional.
 	Finding string
 
-	// retryTimeout replaces the default of conformance.Options.RetryTimeout. Optional.
+	// retryTimeout overrides the default conformance.Options.RetryTimeout. Optional.
 	retryTimeout time.Duration
-	// install adds the fault to a guard. It returns the handler of the server.
+	// install injects the fault into a guard and returns the server's handler.
 	install func(*guard) http.Handler
 }
 
@@ -50,7 +50,7 @@ func changeGuard(f func(*guard)) func(*guard) http.Handler {
 	}
 }
 
-// addMiddleware returns an install function. The server's handler calls f for each request.
+// addMiddleware returns an install function whose handler calls f for each request.
 func addMiddleware(f func(g *guard, w http.ResponseWriter, r *http.Request)) func(*guard) http.Handler {
 	return func(g *guard) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { f(g, w, r) })
@@ -68,8 +68,8 @@ func changeReplay(f func(*response)) func(*guard) http.Handler {
 	})
 }
 
-// changeFingerprint returns an install function. f removes the parts of a request that the guard ignores
-// when it compares two requests.
+// changeFingerprint returns an install function that applies f to each request before it is
+// fingerprinted, so that f can erase the parts to ignore.
 func changeFingerprint(f func(*request)) func(*guard) http.Handler {
 	return changeGuard(func(g *guard) {
 		g.fingerprint = func(r request) string {
@@ -81,7 +81,7 @@ func changeFingerprint(f func(*request)) func(*guard) http.Handler {
 
 var objectNames = regexp.MustCompile(`/(namespaces|tables|views)/[^/]+`)
 
-// Faults are all faults.
+// Faults lists all faults.
 var Faults = slices.Concat(otherFaults, eventFaults, clientFaults, []Fault{
 	{
 		Name: "executes every retry",
@@ -121,7 +121,7 @@ var Faults = slices.Concat(otherFaults, eventFaults, clientFaults, []Fault{
 		}),
 	},
 	{
-		// The record is written with the context of the request.
+		// The record is written using the request's context.
 		Name:  "loses the key when the client disconnects",
 		Fails: []string{"disconnect"},
 		install: changeGuard(func(g *guard) {

@@ -85,8 +85,8 @@ func TestCorrectServers(t *testing.T) {
 // eventCases send many requests, and have their own faults in eventFaults.
 var eventCases = []string{"no-change", "other-refusal", "later-commit", "renamed", "dropped", "recreated", "new-token", "late-retry"}
 
-// selectedCases returns the basic cases of createTable, and for the other operations the cases that
-// can find the fault.
+// selectedCases returns createTable's basic cases and, for other operations, the cases that can
+// detect the fault.
 func (f *Fault) selectedCases() []string {
 	if f.Operations != nil {
 		return f.Operations

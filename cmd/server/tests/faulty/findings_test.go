@@ -12,9 +12,10 @@ import (
 
 var harms = []conformance.Harm{conformance.WrongDetail, conformance.WrongStatus, conformance.RefusedRequest, conformance.WrongData, conformance.LostData}
 
-// expectNoHiddenFinding checks that a baseline hides no finding of the reports. For each finding, it builds a baseline from
-// the other findings, and expects a strict run to fail. A baseline accepts a failure that is equal to a known failure or milder.
-// So a second finding of the same case enters the baseline only if it is milder, or if it lacks a symptom of the tested finding.
+// expectNoHiddenFinding checks that a baseline can't hide any of the reports' findings. For each
+// finding, it builds a baseline from the others and expects a strict run to fail. A baseline
+// accepts failures that are equal to or milder than a known one, so another finding for the same
+// case is included only if it is milder or lacks one of the tested finding's symptoms.
 func expectNoHiddenFinding(t *testing.T, reports ...*conformance.Report) {
 	t.Helper()
 	var findings []conformance.Result
@@ -184,7 +185,8 @@ func TestTwoFaultsFailTwoCases(t *testing.T) {
 	}
 }
 
-// selectAdded selects the last schema or version that a commit adds, although the client has not asked for it.
+// selectAdded makes the last schema or version that a commit adds current, although the client
+// didn't ask for that.
 func selectAdded(action string, selection members) behaviour {
 	return containing(`"`+action+`"`, editRequest(func(c *call) {
 		if !strings.Contains(c.text, `"set-current-`) {

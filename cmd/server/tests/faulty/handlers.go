@@ -32,7 +32,7 @@ func executeAndReplay(g *guard) http.Handler {
 	})
 }
 
-// respondWhileRunning returns an install function. The server sends the response a to each retry that
+// respondWhileRunning returns an install function for a server that sends a to any retry that
 // arrives while the first attempt is running.
 func respondWhileRunning(a *response) func(*guard) http.Handler {
 	return changeGuard(func(g *guard) {
@@ -81,7 +81,7 @@ func replayToAnyone(g *guard) http.Handler {
 	})
 }
 
-// ignoreNewKeys replaces the key of a request by the key of the first equal request.
+// ignoreNewKeys replaces a request's key with that of the first identical request.
 func ignoreNewKeys(g *guard) http.Handler {
 	var keys sync.Map
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -114,7 +114,8 @@ func changeConfig(f func(config map[string]any)) func(*guard) http.Handler {
 // slowPause is long enough for a retry to arrive while the first attempt is running.
 const slowPause = time.Second
 
-// delayTested makes the catalog delay the request under test. The request has no effect if the client disconnects.
+// delayTested makes the catalog delay the request under test, and abandon it if the client
+// disconnects.
 func (g *guard) delayTested() {
 	catalog := g.catalog
 	g.catalog = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -146,8 +147,8 @@ func unavailableOnceFor(catalog http.Handler, selects func(*http.Request) bool) 
 	})
 }
 
-// isUnderTest reports whether a case tests the response to this request of createTable or updateTable.
-// Other requests only prepare the case.
+// isUnderTest reports whether r is a createTable or updateTable request that a case tests, as
+// opposed to a setup request.
 func isUnderTest(r *http.Request) bool {
 	if r.Header.Get("Idempotency-Key") == "" || r.Method != http.MethodPost {
 		return false
@@ -156,8 +157,8 @@ func isUnderTest(r *http.Request) bool {
 		strings.HasSuffix(r.URL.Path, "/tables") && strings.Contains(readRequest(r).body, `"name":"new"`)
 }
 
-// rejectRepeatedAppend returns an install function. The server responds with 409 to the retry of an append if
-// looksNew is true for the age of its key.
+// rejectRepeatedAppend returns an install function for a server that returns 409 to the retry of an
+// append if looksNew is true for its key's age.
 func rejectRepeatedAppend(looksNew func(age time.Duration) bool) func(*guard) http.Handler {
 	var seen sync.Map
 	return addMiddleware(func(g *guard, w http.ResponseWriter, r *http.Request) {

@@ -12,7 +12,8 @@ import (
 
 var markedCommand = regexp.MustCompile(`.* # \d+ <- WRONG, expected: .+`)
 
-// expectMark returns the command with the wrong response. A failure must have exactly one.
+// expectMark returns the command whose response is marked as wrong. A failure must have exactly
+// one.
 func expectMark(t *testing.T, r conformance.Result) string {
 	t.Helper()
 	marked := markedCommand.FindAllString(strings.Join(r.Commands, "\n"), -1)

@@ -13,8 +13,8 @@ import (
 	"github.com/onceberg/onceberg/conformance"
 )
 
-// otherFaults are faults and peculiarities that have nothing to do with keys. The suite must not
-// report them as faults of the key.
+// otherFaults are bugs and quirks unrelated to keys. The suite must not report them as bugs in key
+// handling.
 var otherFaults = []Fault{
 	{
 		Name: "has no scan planning", Golden: "no-scan-planning", Inconclusive: true, QualityOnly: true,
@@ -167,7 +167,8 @@ func changeBody(catalog http.Handler, suffix string, change func(body map[string
 	})
 }
 
-// rejectTablesOutsideParent refuses tables and views outside of the namespace main.tables.
+// rejectTablesOutsideParent rejects tables and views that are not nested under the namespace
+// main.tables.
 func rejectTablesOutsideParent(g *guard) http.Handler {
 	for _, levels := range []string{`["main"]`, `["main","tables"]`} {
 		body := strings.NewReader(`{"namespace":` + levels + `}`)

@@ -19,7 +19,8 @@ import (
 
 var seeds = flag.Uint64("seeds", 1, "number of seeds for the sequences on lawful catalogs")
 
-// sequenceFaults need several steps. shortest is the length of the shortest sequence that shows the fault.
+// sequenceFaults take several steps to trigger. shortest is the length of the shortest sequence
+// that does so.
 var sequenceFaults = []struct {
 	catalogFault
 	shortest int
@@ -74,7 +75,8 @@ func keepFirstTime() func(members) {
 	}
 }
 
-// logIntermediateSnapshot logs the first of two snapshots in one commit. Only the second has an ID with four digits.
+// logIntermediateSnapshot logs the first of two snapshots in one commit. Only the second has a
+// four-digit ID.
 func logIntermediateSnapshot(m members) {
 	for _, snapshot := range list(m["snapshots"]) {
 		log, parent := list(m["snapshot-log"]), object(snapshot)["parent-snapshot-id"]
@@ -128,7 +130,8 @@ func TestSequences(t *testing.T) {
 
 var commandStatus = regexp.MustCompile(`(?m) # (\d+)( <- WRONG, .*)?$`)
 
-// replayCommands runs the commands of a result in other namespaces, and compares the statuses with their comments.
+// replayCommands runs a result's commands in fresh namespaces, and compares each status with the
+// one in the command's comment.
 func replayCommands(t *testing.T, r conformance.Result) {
 	t.Helper()
 	expectMark(t, r)
@@ -161,13 +164,14 @@ func TestCommands(t *testing.T) {
 	}
 }
 
-// every applies a behaviour to each n-th request.
+// every applies b to every nth request.
 func every(n int64, b behaviour) behaviour {
 	var count atomic.Int64
 	return when(func(*call) bool { return count.Add(1)%n == 0 }, b)
 }
 
-// cautiousCatalog refuses, throttles and expires whatever the spec allows, and returns lists in another order.
+// cautiousCatalog rejects, throttles and expires whatever the spec allows it to, and reorders
+// lists.
 var cautiousCatalog = firstOf(
 	every(300, respond(429)),
 	afterwards(renamed("source"), func(c *call) string { return fmt.Sprint(c.URL.Path, "/", c.body["name"]) }, respond(403)),

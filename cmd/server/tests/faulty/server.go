@@ -1,10 +1,10 @@
-// Package faulty contains Iceberg REST servers with faults in their handling of
-// Idempotency-Key. Real servers had these faults. The conformance suite must find each of
-// them.
+// Package faulty provides Iceberg REST servers with bugs injected into their handling of
+// Idempotency-Key. The bugs come from real servers, and the conformance suite must detect each one.
+// Start with Faults and Start.
 //
-// All servers consist of the catalog on SQLite and a correct guard, which was written for
-// these tests. It shares no code with package runtime, so that the suite and the guard cannot
-// have the same error. A fault replaces one step of the guard.
+// Each server combines the catalog on SQLite with a correct guard written for these tests, in which
+// a fault replaces one step. That guard shares no code with package runtime, so that the suite and
+// the production guard can't share a mistake.
 package faulty
 
 import (
@@ -42,10 +42,11 @@ const (
 
 var principals = map[string]string{"Bearer " + Token: "alice", "Bearer " + OtherToken: "bob"}
 
-// tokenPath is the token endpoint. It gives each client a new token of the principal of Token.
+// tokenPath is the token endpoint. It issues every client a new token for Token's principal.
 const tokenPath = "/v1/oauth/tokens"
 
-// principalOf returns the principal of a request, or "". A token from tokenPath is Token with a dot and a random text.
+// principalOf returns a request's principal, or "". Tokens from tokenPath consist of Token, a dot
+// and a random suffix.
 func principalOf(r *http.Request) string {
 	token, _, _ := strings.Cut(r.Header.Get("Authorization"), ".")
 	return principals[token]
@@ -57,11 +58,11 @@ const waitTimeout = 5 * time.Second
 // Server is a running server.
 type Server struct {
 	URL string
-	// Warehouse is the folder with the files of its tables and views.
+	// Warehouse is the directory that holds the table and view files.
 	Warehouse string
 }
 
-// Start starts a server with a fault. Without a fault it is correct.
+// Start starts a server with the given fault, or a correct server if fault is nil.
 func Start(tb testing.TB, fault *Fault) Server {
 	tb.Helper()
 	warehouse := tb.TempDir()
@@ -75,7 +76,7 @@ func Start(tb testing.TB, fault *Fault) Server {
 	return Server{server.URL, warehouse}
 }
 
-// newCatalog returns a catalog that advertises a lifetime of keys, but ignores keys.
+// newCatalog returns a catalog that advertises a key lifetime but ignores keys.
 func newCatalog(tb testing.TB, warehouse string) http.Handler {
 	tb.Helper()
 	dsn := "sqlite:" + filepath.Join(tb.TempDir(), "catalog.db") + "?_pragma=synchronous(off)" // faster
@@ -163,7 +164,7 @@ type request struct {
 	token                                string // only a faulty guard compares it
 }
 
-// readRequest reads a request. Its body can be read again afterwards.
+// readRequest reads a request, leaving its body readable again.
 func readRequest(r *http.Request) request {
 	body, _ := io.ReadAll(r.Body) // if the client has disconnected, the body is incomplete
 	r.Body = io.NopCloser(bytes.NewReader(body))
@@ -177,7 +178,7 @@ func (r request) fingerprint() string {
 	return strings.Join([]string{r.principal, r.method, r.path, r.query, r.body}, "\n")
 }
 
-// canonicalJSON sorts the members of objects.
+// canonicalJSON re-encodes body with sorted object keys.
 func canonicalJSON(body []byte) string {
 	decoder := json.NewDecoder(bytes.NewReader(body))
 	decoder.UseNumber()
@@ -197,7 +198,7 @@ type record struct {
 	response    *response     // nil if it is not final
 }
 
-// guard executes each request with a key once. Faults replace its functions.
+// guard executes each keyed request once. Faults override its function fields.
 type guard struct {
 	catalog http.Handler
 
@@ -225,7 +226,8 @@ type guard struct {
 	// onInvalidToken returns the response to a request without a principal.
 	onInvalidToken func(*http.Request) *response
 
-	// pause delays the request under test on a slow server. It returns an error if the client has disconnected.
+	// pause delays the request under test on a slow server. It returns an error if the client
+	// disconnects.
 	pause func(context.Context) error
 	// now is the clock for the age of records.
 	now func() time.Time
@@ -236,7 +238,7 @@ type guard struct {
 
 	mu      sync.Mutex
 	records map[string]*record
-	names   []string // of the records, in the order of their creation
+	names   []string // record names in creation order
 }
 
 func newGuard(catalog http.Handler) *guard {
@@ -315,7 +317,7 @@ func (g *guard) serveWithKey(r *http.Request, name, fingerprint string) *respons
 	}
 }
 
-// reserve returns the record with a name. If there is none, it creates the record, and created is true.
+// reserve returns the named record, creating it if necessary.
 func (g *guard) reserve(name, fingerprint string) (rec *record, created bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -15,8 +15,9 @@ import (
 	"github.com/onceberg/onceberg/internal/wait"
 )
 
-// runWithoutChance runs the selected cases of a fault. Some faults show only if requests arrive in a certain order or at a
-// certain time. For their cases, the test enforces this, so that the speed of the machine does not decide the result.
+// runWithoutChance runs a fault's selected cases deterministically. Some faults appear only if
+// requests arrive in a particular order or at a particular time, so the test enforces that instead
+// of depending on machine speed.
 func runWithoutChance(t *testing.T, fault Fault) *conformance.Report {
 	t.Helper()
 	if slices.Contains(fault.Fails, "lifetime-end") || slices.Contains(fault.Fails, "late-retry") {
@@ -36,18 +37,20 @@ func runWithoutChance(t *testing.T, fault Fault) *conformance.Report {
 	return report
 }
 
-// willDisconnect reports whether the suite closes the connection of a request without reading the response. Only such a
-// request has a connection of its own.
+// willDisconnect reports whether the suite will close the request's connection without reading the
+// response. Only such requests have a dedicated connection.
 func willDisconnect(r *http.Request) bool { return r.Close }
 
-// disconnects counts the requests that the suite has sent before a disconnect, until the server has served them.
+// disconnects counts the requests that the suite abandons with a disconnect and that the server
+// hasn't finished yet.
 type disconnects struct {
 	mu      sync.Mutex
 	pending int
 	served  chan struct{} // closed when pending falls to 0
 }
 
-// watch returns a context for the suite that counts such requests. The server itself could see the retry first.
+// watch returns a context that counts such requests on the suite's side, because the server might
+// see the retry first.
 func (d *disconnects) watch(ctx context.Context) context.Context {
 	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{WroteHeaderField: func(name string, values []string) {
 		if name == "Connection" && slices.Contains(values, "close") {
@@ -56,7 +59,8 @@ func (d *disconnects) watch(ctx context.Context) context.Context {
 	}})
 }
 
-// add changes the number of pending requests. It returns a channel that is closed when none is left, or nil if none is left now.
+// add adjusts the number of pending requests. It returns a channel that is closed when none remain,
+// or nil if none remain now.
 func (d *disconnects) add(n int) <-chan struct{} {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -69,8 +73,8 @@ func (d *disconnects) add(n int) <-chan struct{} {
 	return d.served
 }
 
-// serveFirst lets each request with a key wait for the end of the disconnected requests. Otherwise such a
-// request could end between two reads of the suite, and make the case inconclusive.
+// serveFirst makes keyed requests wait for disconnected requests to finish. Otherwise one could
+// finish between two of the suite's reads and make the case inconclusive.
 func (d *disconnects) serveFirst(server http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if willDisconnect(r) {
@@ -87,7 +91,8 @@ func isDelayed(operation string) bool {
 	return operation == "createTable" || operation == "updateTable"
 }
 
-// with returns a copy of the fault. change can modify its guard, and returns the handler of its server.
+// with returns a copy of the fault in which change can modify the guard and replace the server's
+// handler.
 func (f Fault) with(change func(g *guard, server http.Handler) http.Handler) *Fault {
 	install := f.install
 	f.install = func(g *guard) http.Handler { return change(g, install(g)) }
@@ -104,7 +109,8 @@ type order struct {
 
 var orders = map[string]func() order{"concurrent": overlapDuplicates, "disconnect": disconnectBeforeRetry}
 
-// overlapDuplicates holds the first attempt until a duplicate has a response, or has reached the catalog too.
+// overlapDuplicates holds the first attempt until a duplicate either gets a response or reaches the
+// catalog too.
 func overlapDuplicates() order {
 	overlapped := make(chan struct{})
 	release := sync.OnceFunc(func() { close(overlapped) })
@@ -124,7 +130,8 @@ func overlapDuplicates() order {
 	}
 }
 
-// disconnectBeforeRetry serves the first request after its client has disconnected, and the retry after the first request.
+// disconnectBeforeRetry serves the first request only after its client disconnects, and the retry
+// only after the first request.
 func disconnectBeforeRetry() order {
 	firstEnded := make(chan struct{})
 	return order{
@@ -143,7 +150,7 @@ func disconnectBeforeRetry() order {
 	}
 }
 
-// runInOrder runs one case with an order of its requests.
+// runInOrder runs one case with its requests ordered by o.
 func runInOrder(t *testing.T, fault Fault, operation, id string, o order) conformance.Result {
 	t.Helper()
 	// The first case of an operation sends further requests to probe the server. So the case without-key runs first.
@@ -169,7 +176,8 @@ func runInOrder(t *testing.T, fault Fault, operation, id string, o order) confor
 	}).Results[1]
 }
 
-// runOnFakeClock runs the suite on a fake clock, which stands still during each request. The server reads the same clock.
+// runOnFakeClock runs the suite and the server on a shared fake clock, which stands still during
+// each request.
 func runOnFakeClock(t *testing.T, fault Fault) (report *conformance.Report) {
 	t.Helper()
 	var clock atomic.Pointer[time.Time]

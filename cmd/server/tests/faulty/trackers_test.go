@@ -6,8 +6,9 @@ import (
 	"strings"
 )
 
-// trackerFaults imitates bugs that other catalogs have fixed. Each name begins with the repository on GitHub and the
-// pull request of the fix. An imitation has the symptom that the fix describes, and none of that catalog's code.
+// trackerFaults simulates bugs that other catalogs have fixed. Each name starts with the GitHub
+// repository and pull request of the fix. The simulations reproduce the symptoms described there,
+// and use none of those catalogs' code.
 func trackerFaults() []catalogFault {
 	return slices.Concat(
 		fixedIn("lakekeeper/lakekeeper", lakekeeperFaults), fixedIn("projectnessie/nessie", nessieFaults), fixedIn("apache/polaris", polarisFaults),

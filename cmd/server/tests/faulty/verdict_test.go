@@ -15,7 +15,7 @@ import (
 	"github.com/onceberg/onceberg/conformance"
 )
 
-// editSnapshots sets a member of each snapshot in the responses, or removes it if the value is nil.
+// editSnapshots sets a field on every snapshot in the responses, or removes it if value is nil.
 func editSnapshots(member string, value any) behaviour {
 	return editMetadata(func(m members) {
 		for _, snapshot := range list(m["snapshots"]) {
