@@ -19,8 +19,8 @@ type trial[T any] struct {
 	id string
 	// label describes the input in findings.
 	label string
-	// refusable is true if a server may refuse the input.
-	refusable bool
+	// mayReject is true if a server may refuse the input.
+	mayReject bool
 }
 
 // attempt is the result of a part of a case.
@@ -45,8 +45,8 @@ func (r *caseRun) endWith(a attempt, err error) {
 	r.end(err)
 }
 
-// isRefusal reports whether the server has responded with 4xx, or has stated that it lacks a feature.
-func (a attempt) isRefusal() bool {
+// isRejection reports whether the server has responded with 4xx, or has stated that it lacks a feature.
+func (a attempt) isRejection() bool {
 	isClientError := func(symptom string) bool { return strings.HasPrefix(symptom, "4") || symptom == "501" }
 	return a.Status == runner.Skipped || a.Harm == runner.RefusedRequest && slices.ContainsFunc(a.Symptoms, isClientError)
 }
@@ -67,8 +67,8 @@ func (a attempt) incompleteMap() string {
 	return ""
 }
 
-// repeats reports whether the failure of the control explains the problem of the attempt.
-func (a attempt) repeats(control attempt) bool {
+// explainedBy reports whether the failure of the control explains the problem of the attempt.
+func (a attempt) explainedBy(control attempt) bool {
 	lacking := control.incompleteMap()
 	switch {
 	case a.err == nil || control.err == nil, lacking == "" && a.incompleteMap() != "":
@@ -106,7 +106,7 @@ func testGroups[T any](r *caseRun, controlCase string, groups [][]trial[T], test
 	control := sync.OnceValue(func() attempt {
 		c := run()
 		if c.Status == runner.Fail {
-			r.log.update(controlCase, func(log *caseLog) { log.isDue, log.controls = true, append(log.controls, c) })
+			r.log.update(controlCase, func(log *caseLog) { log.mustRun, log.controls = true, append(log.controls, c) })
 		}
 		return c
 	})
@@ -123,14 +123,14 @@ func testGroups[T any](r *caseRun, controlCase string, groups [][]trial[T], test
 		}
 		for _, t := range group {
 			alone := together
-			if len(group) > 1 && !together.repeats(c) {
+			if len(group) > 1 && !together.explainedBy(c) {
 				alone = run(t)
 			}
-			if alone.repeats(c) {
+			if alone.explainedBy(c) {
 				results.unjudged = append(results.unjudged, t.id)
 			} else {
 				results.labels[t.id] = t.label
-				results.add(t.id, t.refusable, alone)
+				results.add(t.id, t.mayReject, alone)
 			}
 		}
 	}
@@ -149,15 +149,15 @@ func (r *caseRun) reportControls(failed []attempt) {
 
 // trialResults collects the results of single inputs.
 type trialResults struct {
-	passed                    int
-	refused, failed, unjudged []string          // the IDs of inputs
-	labels                    map[string]string // by ID
+	passed                     int
+	rejected, failed, unjudged []string          // the IDs of inputs
+	labels                     map[string]string // by ID
 	// worst is the failure with the highest level and the worst harm. It is the first one in failed.
 	worst, inconclusive attempt
 }
 
-func (t *trialResults) add(id string, refusable bool, a attempt) {
-	if refusable && a.Harm == runner.RefusedRequest {
+func (t *trialResults) add(id string, mayReject bool, a attempt) {
+	if mayReject && a.Harm == runner.RefusedRequest {
 		a.Finding = "the server may reject this, but only with a 4xx: " + a.Finding
 		if !slices.Contains(a.Symptoms, "500") {
 			a.Level = quality
@@ -166,8 +166,8 @@ func (t *trialResults) add(id string, refusable bool, a attempt) {
 	switch {
 	case a.err == nil:
 		t.passed++
-	case a.Status == runner.Skipped, refusable && a.isRefusal():
-		t.refused = append(t.refused, id)
+	case a.Status == runner.Skipped, mayReject && a.isRejection():
+		t.rejected = append(t.rejected, id)
 	case a.Status != runner.Fail:
 		t.inconclusive = a
 	case a.Level.Rank() > t.worst.Level.Rank(), a.Level == t.worst.Level && a.Harm.Rank() > t.worst.Harm.Rank():
@@ -178,7 +178,7 @@ func (t *trialResults) add(id string, refusable bool, a attempt) {
 }
 
 func (t *trialResults) conclude(r *caseRun, controlCase string) {
-	refused, untested := t.describe(t.refused), slices.Concat(t.refused, t.unjudged)
+	rejected, untested := t.describe(t.rejected), slices.Concat(t.rejected, t.unjudged)
 	switch {
 	case t.inconclusive.err != nil && t.worst.Level != should:
 		r.endWith(t.inconclusive, t.inconclusive.err)
@@ -197,9 +197,9 @@ func (t *trialResults) conclude(r *caseRun, controlCase string) {
 	case t.passed == 0 && t.unjudged != nil:
 		r.end(runner.Repeatsf("the unmodified request also failed; see %s", controlCase))
 	case t.passed == 0:
-		r.skipf("the server does not support %s", refused)
-	case t.refused != nil:
-		r.end(runner.Passf("the server does not support %s (the spec allows this)", refused).Except(untested...))
+		r.skipf("the server does not support %s", rejected)
+	case t.rejected != nil:
+		r.end(runner.Passf("the server does not support %s (the spec allows this)", rejected).Except(untested...))
 	case t.passed > 1 || untested != nil:
 		r.end(runner.Passf("").Except(untested...))
 	}

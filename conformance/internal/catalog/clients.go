@@ -11,14 +11,14 @@ import (
 // response classes of PyIceberg 0.12 and from ErrorHandlers of Iceberg 1.11.
 func clientCases() (cases []definition) {
 	// Only the examples of the spec have these members.
-	needs := func(operation, member string, request func(*caseRun) rest.Request) {
-		cases = append(cases, newCase(operation+"/client-"+member, quality, "response 200", "an empty "+member+" list is returned as [], as PyIceberg requires",
+	needs := func(operation, field string, request func(*caseRun) rest.Request) {
+		cases = append(cases, newCase(operation+"/client-"+field, quality, "response 200", "an empty "+field+" list is returned as [], as PyIceberg requires",
 			func(r *caseRun) {
 				// Other cases report a request that fails.
 				if got := r.send(request(r)); !got.OK() {
 					r.skipf("the request returned %d", got.Status)
-				} else if bodyOf(got)[member] == nil {
-					r.end(runner.WrongDetail.Failf("the response omitted /%s, which PyIceberg requires even if it is empty", member).WithFacts(runner.Facts{Pointer: "/" + member}))
+				} else if bodyOf(got)[field] == nil {
+					r.end(runner.WrongDetail.Failf("the response omitted /%s, which PyIceberg requires even if it is empty", field).WithFacts(runner.Facts{Pointer: "/" + field}))
 				}
 			}))
 	}

@@ -21,7 +21,7 @@ const (
 	useLastOrder    = `{"action":"set-default-sort-order","sort-order-id":-1}`
 	hasSortOrder    = `{"default-sort-order":{"fields":[{"direction":"desc","null-order":"nulls-last"}]}}`
 	otherUUID       = "0c0f0e00-0000-4000-8000-000000000001"
-	chosenLocations = "custom locations"
+	customLocations = "custom locations"
 )
 
 var (
@@ -77,7 +77,7 @@ func appendSnapshot(n int64) string { return join(addSnapshot(n, n-1, n), setMai
 
 // assertMain returns the requirement that the main branch is at a snapshot, or that it is missing if the ID is 0.
 func assertMain(id int64) string {
-	requirement := members{"type": "assert-ref-snapshot-id", "ref": "main", "snapshot-id": nil}
+	requirement := jsonObject{"type": "assert-ref-snapshot-id", "ref": "main", "snapshot-id": nil}
 	if id != 0 {
 		requirement["snapshot-id"] = id
 	}
@@ -130,11 +130,11 @@ type commitCase struct {
 
 	// want is a pattern that the metadata must contain after the commit. gone is a pattern that it contains only before.
 	want, gone string
-	// refusal is the response if the server must refuse the commit. Without want, gone and refusal, the commit is invalid.
-	refusal *refusal
+	// rejection is the response if the server must refuse the commit. Without want, gone and rejection, the commit is invalid.
+	rejection *rejection
 }
 
-func (c commitCase) isInvalid() bool { return c.want == "" && c.gone == "" && c.refusal == nil }
+func (c commitCase) isInvalid() bool { return c.want == "" && c.gone == "" && c.rejection == nil }
 
 // defineCommits returns the definitions of the cases for a table or a view.
 func defineCommits(k rest.Kind, commits ...[]commitCase) (cases []definition) {
@@ -147,7 +147,7 @@ func defineCommits(k rest.Kind, commits ...[]commitCase) (cases []definition) {
 			func(r *caseRun) { c.run(r, c.prepare(r, k)) }).covering(c.covers)
 		// Cases without a type of update or requirement test the protocol, unless they have snapshots or are invalid.
 		d.inAllFormats = k == rest.Tables && c.format == 0 && d.Level != quality && (c.covers != "" || c.snapshots > 0 || c.isInvalid())
-		d.firstFormat, d.omits = c.firstFormat, strings.Fields(omittedMembers[c.id])
+		d.firstFormat, d.omits = c.firstFormat, strings.Fields(omittedFields[c.id])
 		cases = append(cases, d)
 	}
 	return cases
@@ -192,9 +192,9 @@ func (c commitCase) run(r *caseRun, o *object) {
 	contains := func(pattern string) bool { return findMismatch("", parse(pattern), o.metadata) == nil }
 	switch {
 	case c.isInvalid():
-		r.refuseInvalid(q, o)
-	case c.refusal != nil:
-		r.refuse(q, *c.refusal, o)
+		r.expectInvalidRejected(q, o)
+	case c.rejection != nil:
+		r.expectRejected(q, *c.rejection, o)
 	case gone != "" && !contains(gone):
 		r.end(runner.Repeatsf("needs metadata with %s, which the server did not keep", gone))
 	default:

@@ -24,7 +24,7 @@ var concurrencyCases = []definition{
 		func(r *caseRun) { r.testNoLostCommit(rest.Views) }),
 	newCase("updateProperties/race-properties", should, "", "no acknowledged concurrent update is lost", func(r *caseRun) {
 		name := r.newNamespaceWithProperties()
-		r.expectNoLostUpdate(func() members { return r.loadProperties(name) }, func(n int) rest.Request {
+		r.expectNoLostUpdate(func() jsonObject { return r.loadProperties(name) }, func(n int) rest.Request {
 			return propertiesRequest(name, fmt.Sprintf(`{"removals":[],"updates":{"conform.%d":"1"}}`, n))
 		})
 	}),
@@ -93,7 +93,7 @@ func (r *caseRun) race(gap time.Duration, requests ...rest.Request) []rest.Respo
 		if got.Status == http.StatusInternalServerError || got.Field("error", "type") == "ServiceFailureException" {
 			r.noteFailure(got, "a concurrent request got a server error, so its client cannot know the outcome")
 		}
-		if !isTurnedAway(got) {
+		if !isThrottledOrDenied(got) {
 			processed++
 		}
 	}
@@ -104,8 +104,8 @@ func (r *caseRun) race(gap time.Duration, requests ...rest.Request) []rest.Respo
 	return responses
 }
 
-// isTurnedAway reports whether the server has refused a request because of its load or the principal.
-func isTurnedAway(got rest.Response) bool { return got.IsThrottled() || got.IsCallerSpecific() }
+// isThrottledOrDenied reports whether the server has refused a request because of its load or the principal.
+func isThrottledOrDenied(got rest.Response) bool { return got.IsThrottled() || got.IsCallerSpecific() }
 
 // findWinner returns the index of the only success among conflicting requests, or -1.
 func (r *caseRun) findWinner(responses []rest.Response) int {
@@ -114,7 +114,7 @@ func (r *caseRun) findWinner(responses []rest.Response) int {
 	case len(successes) > 1:
 		r.inspect(successes[1])
 		r.lostf("%d of %d conflicting requests succeeded; at most one may", len(successes), len(responses))
-	case len(successes) == 0 && !slices.ContainsFunc(responses, isTurnedAway):
+	case len(successes) == 0 && !slices.ContainsFunc(responses, isThrottledOrDenied):
 		// The clients can retry, so this is safe.
 		r.notef(quality, "none of %d conflicting requests succeeded: %v", len(responses), responses[0])
 	}
@@ -123,13 +123,13 @@ func (r *caseRun) findWinner(responses []rest.Response) int {
 
 func (r *caseRun) testNoLostCommit(k rest.Kind) {
 	o := r.newObject(k)
-	r.expectNoLostUpdate(func() members { return rest.AsObject(r.load(o)["properties"]) },
+	r.expectNoLostUpdate(func() jsonObject { return rest.AsObject(r.load(o)["properties"]) },
 		func(n int) rest.Request { return o.commitRequest("", setNumbered(n)) })
 }
 
 // expectNoLostUpdate sets different properties at the same time. The server may refuse requests, but the stored
 // properties must agree with its responses. setRequest returns the request that sets conform.N.
-func (r *caseRun) expectNoLostUpdate(load func() members, setRequest func(n int) rest.Request) {
+func (r *caseRun) expectNoLostUpdate(load func() jsonObject, setRequest func(n int) rest.Request) {
 	responses := []rest.Response{r.prepare(setRequest(0))}
 	for range rounds {
 		responses = append(responses, r.sendConcurrently(func(i int) rest.Request { return setRequest(len(responses) + i) })...)

@@ -23,7 +23,7 @@ var configCases = []definition{
 		if got := r.send(q); got.OK() || got.Status == http.StatusBadRequest {
 			r.skipf("the server ignored the warehouse name, or expects a different format")
 		}
-		r.refuse(q, refusal{http.StatusNotFound, []string{"NoSuchWarehouseException"}, quality})
+		r.expectRejected(q, rejection{http.StatusNotFound, []string{"NoSuchWarehouseException"}, quality})
 	}),
 	newCase("listNamespaces/invalid-token", should, "response 401", "an invalid token returns 401", func(r *caseRun) {
 		if !r.Client.Target.HasCredentials() {
@@ -110,8 +110,8 @@ func (p *routeProbe) missingOperations(s *runner.Session) []string {
 	return p.missing
 }
 
-// refusesWholly reports whether a response has the error type that the spec shows for an operation that the server lacks.
-func refusesWholly(got rest.Response) bool {
+// isUnsupportedOperation reports whether a response has the error type that the spec shows for an operation that the server lacks.
+func isUnsupportedOperation(got rest.Response) bool {
 	return got.ErrorType() == "UnsupportedOperationException"
 }
 
@@ -137,10 +137,10 @@ func (p *routeProbe) probe(s *runner.Session) {
 		template = strings.Replace(template, "/namespaces/{namespace}", namespace, 1)
 		q := rest.Request{Method: op.Method, Path: pathParameter.ReplaceAllString(template, "missing")}
 		if op.Method == http.MethodPost {
-			q.Body = members{}
+			q.Body = jsonObject{}
 		}
 		if got := send(q); got.Status == http.StatusMethodNotAllowed || got.Status == http.StatusNotImplemented ||
-			got.Status == http.StatusNotAcceptable && !slices.Contains(mayBeUnsupported, op.ID) && refusesWholly(got) ||
+			got.Status == http.StatusNotAcceptable && !slices.Contains(mayBeUnsupported, op.ID) && isUnsupportedOperation(got) ||
 			isDistinct && op.Method != http.MethodHead && isLikeUnknownPath(got) {
 			p.missing, p.calls = append(p.missing, op.ID), append(p.calls, s.Calls[len(s.Calls)-1])
 		}

@@ -34,8 +34,8 @@ const (
 
 var primitiveTypes = strings.Fields("boolean int long float double decimal(9,2) date time timestamp timestamptz string uuid fixed[16] binary")
 
-// omittedMembers contains definition.omits for the IDs of creations and commits.
-var omittedMembers = map[string]string{
+// omittedFields contains definition.omits for the IDs of creations and commits.
+var omittedFields = map[string]string{
 	"no-stage-create": "CreateTableRequest.stage-create", "no-properties": "CreateTableRequest.properties",
 	"no-schema-id": "Schema.schema-id", "no-partition-ids": "PartitionSpec.spec-id PartitionField.field-id",
 	"add-schema-last-column": "AddSchemaUpdate.last-column-id", "add-spec-reused-field": "PartitionField.field-id",
@@ -55,11 +55,11 @@ var createCases = []createCase{
 	},
 	{
 		id: "primitive-types", title: "a table keeps columns of all primitive types", source: typesSource,
-		changes: schemaMember(columnsOf(primitiveTypes...)), want: columnsPattern(columnsOf(primitiveTypes...)),
+		changes: schemaField(columnsOf(primitiveTypes...)), want: columnsPattern(columnsOf(primitiveTypes...)),
 	},
 	{
 		id: "nested-types", title: "a table keeps structs, lists, maps and comments", source: typesSource,
-		changes: schemaMember(nestedColumns), want: columnsPattern(nestedColumns),
+		changes: schemaField(nestedColumns), want: columnsPattern(nestedColumns),
 	},
 	{
 		id: "partitioned", title: "a table keeps its partition spec", source: createSource,
@@ -71,18 +71,18 @@ var createCases = []createCase{
 	},
 	{
 		id: "format-3-types", title: "a v3 table keeps nanosecond timestamps", source: typesSource, format: 3, feature: "nanosecond timestamps",
-		changes: schemaMember(columnsOf("timestamp_ns", "timestamptz_ns")), want: columnsPattern(columnsOf("timestamp_ns", "timestamptz_ns")),
+		changes: schemaField(columnsOf("timestamp_ns", "timestamptz_ns")), want: columnsPattern(columnsOf("timestamp_ns", "timestamptz_ns")),
 	},
 	{
 		id: "format-3-defaults", title: "a v3 table keeps default values", source: "schema StructField", format: 3, feature: "default values",
-		changes: schemaMember(columnWithDefault), want: columnsPattern(columnWithDefault),
+		changes: schemaField(columnWithDefault), want: columnsPattern(columnWithDefault),
 	},
 
-	{id: "invalid-type", title: "an unknown type is rejected", source: typesSource, changes: schemaMember(columnsOf("no-such-type"))},
-	{id: "invalid-decimal", title: "a decimal with more than 38 digits is rejected", source: typesSource, changes: schemaMember(columnsOf("decimal(39,2)"))},
+	{id: "invalid-type", title: "an unknown type is rejected", source: typesSource, changes: schemaField(columnsOf("no-such-type"))},
+	{id: "invalid-decimal", title: "a decimal with more than 38 digits is rejected", source: typesSource, changes: schemaField(columnsOf("decimal(39,2)"))},
 	{
 		id: "invalid-column-names", title: "duplicate column names are rejected", source: typesSource,
-		changes: schemaMember(columns + `,{"id":4,"name":"id","type":"int","required":false}`),
+		changes: schemaField(columns + `,{"id":4,"name":"id","type":"int","required":false}`),
 	},
 	{
 		id: "invalid-identifier", title: "an optional column is rejected as an identifier field", source: tableSpec + "Identifier Field IDs",
@@ -99,7 +99,7 @@ var createCases = []createCase{
 	{id: "invalid-sort-source", title: "a sort field with an unknown source column is rejected", source: sortingSource, changes: `"write-order":` + sortOrder(99)},
 	{
 		id: "invalid-type-for-format", title: "a v3 type is rejected in a v2 table", source: typesSource, format: 2,
-		changes: schemaMember(columnsOf("timestamp_ns")),
+		changes: schemaField(columnsOf("timestamp_ns")),
 	},
 }
 
@@ -110,7 +110,7 @@ const (
 	columnWithDefault = `{"id":1,"name":"n","type":"int","required":false,"write-default":7}`
 )
 
-func schemaMember(fields string) string {
+func schemaField(fields string) string {
 	return `"schema":{"type":"struct","schema-id":0,"fields":[` + fields + `]}`
 }
 
@@ -138,13 +138,13 @@ func createTableCases() (cases []definition) {
 		}
 		d := newCase("createTable/"+c.id, level, c.source, c.title, c.run)
 		// Without properties, the server chooses the format.
-		d.inAllFormats, d.omits = c.format == 0 && c.id != "no-properties", strings.Fields(omittedMembers[c.id])
+		d.inAllFormats, d.omits = c.format == 0 && c.id != "no-properties", strings.Fields(omittedFields[c.id])
 		cases = append(cases, d)
 	}
 	for format := 1; format <= 3; format++ {
 		cases = append(cases, newCase(fmt.Sprint("createTable/format-", format), should, metadataSource,
 			fmt.Sprintf("a v%d table has all required metadata fields", format),
-			func(r *caseRun) { r.expectRequiredMembers(r.load(r.newTableInFormat(format)), format) }))
+			func(r *caseRun) { r.expectRequiredFields(r.load(r.newTableInFormat(format)), format) }))
 	}
 	return append(cases,
 		newCase("createTable/field-ids", should, partitioningSource, "partition, sort and identifier fields follow their columns if the server reassigns IDs", testFieldIDs),
@@ -152,13 +152,13 @@ func createTableCases() (cases []definition) {
 		newCase("createTable/location", quality, createSource, "a custom location is either used or rejected", func(r *caseRun) {
 			first := r.newObject(rest.Tables)
 			o, location := first.sibling(rest.Tables, "two"), first.expand(`"location":"${location}-chosen"`)
-			got := r.tryFeature(chosenLocations, o.createRequest(location))
+			got := r.tryFeature(customLocations, o.createRequest(location))
 			r.expectPattern(runner.WrongDetail, "in the response's metadata", o.update(got), "{"+location+"}")
 			r.expectStored(o, "{"+location+"}")
 		}),
 		newCase("createTable/null-members", quality, createSource, "null is accepted in optional fields, as the Java client sends it", func(r *caseRun) {
 			q := r.newName(rest.Tables).createRequest("")
-			maps.Copy(rest.AsObject(q.Body), members{"location": nil, "partition-spec": nil, "write-order": nil})
+			maps.Copy(rest.AsObject(q.Body), jsonObject{"location": nil, "partition-spec": nil, "write-order": nil})
 			r.succeed(q)
 		}))
 }
@@ -169,16 +169,16 @@ func (c createCase) run(r *caseRun) {
 		o = r.newName(rest.Tables)
 	} else {
 		o = r.newTableInFormat(c.format).sibling(rest.Tables, "two")
-		c.changes += "," + formatMember(c.format)
+		c.changes += "," + formatField(c.format)
 	}
 	if q := o.createRequest(c.changes); c.want == "" {
-		r.refuseInvalid(q, o)
+		r.expectInvalidRejected(q, o)
 	} else {
 		r.expectApplied(o, r.tryFeature(c.feature, q), c.want)
 	}
 }
 
-func formatMember(format int) string {
+func formatField(format int) string {
 	return fmt.Sprintf(`"properties":{"conform.old":"1","format-version":"%d"}`, format)
 }
 
@@ -189,7 +189,7 @@ func (r *caseRun) newTableInFormat(format int) *object {
 	if format == defaultFormat || format == r.format {
 		r.create(o)
 	} else {
-		o.update(r.tryFeature(fmt.Sprint("format version ", format), o.createRequest(formatMember(format))))
+		o.update(r.tryFeature(fmt.Sprint("format version ", format), o.createRequest(formatField(format))))
 	}
 	if got := asInt(o.metadata["format-version"]); got != int64(format) {
 		r.skipf("the server created a v%d table instead of v%d", got, format)
@@ -197,7 +197,7 @@ func (r *caseRun) newTableInFormat(format int) *object {
 	return o
 }
 
-func (r *caseRun) expectRequiredMembers(metadata members, format int) {
+func (r *caseRun) expectRequiredFields(metadata jsonObject, format int) {
 	required := "table-uuid location last-updated-ms last-column-id"
 	if format >= 2 {
 		required += " last-sequence-number schemas current-schema-id partition-specs default-spec-id last-partition-id sort-orders default-sort-order-id"

@@ -9,9 +9,9 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
-// similarEndings are the ends of names that a server confuses if it compares names with SQL's LIKE, by their
+// similarSuffixes are the ends of names that a server confuses if it compares names with SQL's LIKE, by their
 // beginning, or without regard to case.
-var similarEndings = []string{"a_b", "axb", "a_b2", "a", "A_B", "a%"}
+var similarSuffixes = []string{"a_b", "axb", "a_b2", "a", "A_B", "a%"}
 
 var decoyCases = []definition{
 	newCase("listNamespaces/similar-parents", must, "", "the list excludes the children of similarly named namespaces", func(r *caseRun) {
@@ -44,7 +44,7 @@ var decoyCases = []definition{
 // newSimilarNamespaces creates namespaces with similarEndings, and returns the names that the server accepts.
 func (r *caseRun) newSimilarNamespaces() (names []string) {
 	start := r.NewNamespaceName()
-	for i, ending := range similarEndings {
+	for i, ending := range similarSuffixes {
 		name := start + ending
 		if i < 2 { // these names are ordinary
 			r.prepare(rest.CreateNamespaceRequest(r.TrackNamespace(name), nil))
@@ -89,14 +89,14 @@ func (r *caseRun) expectOnly(list rest.Request, name string) {
 // locationCases put tables at locations that a server confuses if it compares them by their beginning, or with SQL's LIKE.
 var locationCases = []definition{
 	newCase("createTable/similar-locations", should, createSource, "a location that shares a prefix with another table's location is accepted", func(r *caseRun) {
-		first, create := r.locationSupply()
+		first, create := r.locationFactory()
 		for _, ending := range []string{"t", "t2", "u2", "u"} {
 			o, q := create(ending)
 			r.expectApplied(o, r.succeed(q), first.expand(`{"location":"${location}-`+ending+`"}`))
 		}
 	}),
 	newCase("dropTable/similar-locations", should, "", "a purge keeps the files of tables whose locations share its prefix", func(r *caseRun) {
-		_, create := r.locationSupply()
+		_, create := r.locationFactory()
 		var tables []*object
 		for _, ending := range []string{"t_u", "t_u2", "txu"} {
 			o, q := create(ending)
@@ -121,9 +121,9 @@ var locationCases = []definition{
 	}),
 }
 
-// locationSupply returns a table, and a function that gives the request for a table whose location has a further ending.
+// locationFactory returns a table, and a function that gives the request for a table whose location has a further ending.
 // It skips the case unless the server uses a chosen location.
-func (r *caseRun) locationSupply() (first *object, create func(ending string) (*object, rest.Request)) {
+func (r *caseRun) locationFactory() (first *object, create func(ending string) (*object, rest.Request)) {
 	first = r.newObject(rest.Tables)
 	base := strings.TrimRight(fmt.Sprint(first.metadata["location"]), "/")
 	create = func(ending string) (*object, rest.Request) {
@@ -131,10 +131,10 @@ func (r *caseRun) locationSupply() (first *object, create func(ending string) (*
 		return o, o.createRequest(`"location":` + encode(base+"-"+ending))
 	}
 	// The control must not begin with the first location, or the tested fault would refuse it.
-	folder, name := path.Split(base)
-	control, location := first.sibling(rest.Tables, "control"), folder+"control-"+name
-	if control.update(r.tryFeature(chosenLocations, control.createRequest(`"location":`+encode(location))))["location"] != location {
-		r.skipf("the server ignored %s", chosenLocations)
+	dir, name := path.Split(base)
+	control, location := first.sibling(rest.Tables, "control"), dir+"control-"+name
+	if control.update(r.tryFeature(customLocations, control.createRequest(`"location":`+encode(location))))["location"] != location {
+		r.skipf("the server ignored %s", customLocations)
 	}
 	return first, create
 }

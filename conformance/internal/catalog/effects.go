@@ -30,12 +30,12 @@ func echo(value any, ignored ...string) any {
 	if rest.AsObject(value) == nil {
 		return value
 	}
-	pattern := members{}
+	pattern := jsonObject{}
 	for name, child := range rest.AsObject(value) {
 		switch {
 		case slices.Contains(ignored, name):
 		case name == "identifier-field-ids" && slices.Contains(ignored, "id"):
-			pattern[name] = slices.Repeat(exactList{members{}}, len(rest.AsList(child))) // only their number is known
+			pattern[name] = slices.Repeat(exactList{jsonObject{}}, len(rest.AsList(child))) // only their number is known
 		case name == "identifier-field-ids":
 			pattern[name] = exactSet(rest.AsList(child))
 		// A server may keep no history. The schema ID of a snapshot is optional, so only the case for the invariants reports its loss.
@@ -48,9 +48,9 @@ func echo(value any, ignored ...string) any {
 	return pattern
 }
 
-// ownProperties returns the properties that the suite has invented. A server may interpret and remove others.
-func ownProperties(properties any) members {
-	own := members{}
+// suiteProperties returns the properties that the suite has invented. A server may interpret and remove others.
+func suiteProperties(properties any) jsonObject {
+	own := jsonObject{}
 	for key, value := range rest.AsObject(properties) {
 		if strings.HasPrefix(key, "conform.") {
 			own[key] = value
@@ -60,9 +60,9 @@ func ownProperties(properties any) members {
 }
 
 // changedProperties returns the pattern for properties after a change.
-func changedProperties(before, updates, removals any) members {
-	pattern := ownProperties(before)
-	maps.Copy(pattern, ownProperties(updates))
+func changedProperties(before, updates, removals any) jsonObject {
+	pattern := suiteProperties(before)
+	maps.Copy(pattern, suiteProperties(updates))
 	for _, key := range asStrings(removals) {
 		pattern[key] = nil
 	}
@@ -71,8 +71,8 @@ func changedProperties(before, updates, removals any) members {
 
 // creationEffect returns the pattern for the metadata of a table or view after the request that creates it. Iceberg's
 // library gives the first version of a view its own time and summary.
-func creationEffect(body members) members {
-	pattern := members{"properties": ownProperties(body["properties"])}
+func creationEffect(body jsonObject) jsonObject {
+	pattern := jsonObject{"properties": suiteProperties(body["properties"])}
 	for sent, stored := range map[string]string{
 		"schema": "current-schema", "partition-spec": "default-spec", "write-order": "default-sort-order", "view-version": "current-version",
 	} {
@@ -108,9 +108,9 @@ var removedElements = map[string][3]string{
 }
 
 // commitEffect returns the pattern for metadata after a commit.
-func commitEffect(before, commit members) members {
-	pattern := members{"properties": ownProperties(before["properties"])}
-	refs := members{}
+func commitEffect(before, commit jsonObject) jsonObject {
+	pattern := jsonObject{"properties": suiteProperties(before["properties"])}
+	refs := jsonObject{}
 	for _, element := range rest.AsList(commit["updates"]) {
 		update := rest.AsObject(element)
 		action := fmt.Sprint(update["action"])
@@ -149,7 +149,7 @@ func commitEffect(before, commit members) members {
 	return pattern
 }
 
-func addSnapshotEffect(pattern, snapshot members) {
+func addSnapshotEffect(pattern, snapshot jsonObject) {
 	stored := rest.AsObject(rest.AsList(pattern["snapshots"])[0])
 	if asInt(snapshot["sequence-number"]) > 0 {
 		pattern["last-sequence-number"] = snapshot["sequence-number"]
@@ -162,12 +162,12 @@ func addSnapshotEffect(pattern, snapshot members) {
 }
 
 // remainingElements returns the pattern for a list without the elements that have the ID, or one of a list of IDs.
-func remainingElements(list []any, idMember string, ids any) (pattern exactSet) {
+func remainingElements(list []any, idField string, ids any) (pattern exactSet) {
 	for _, element := range list {
-		id := rest.AsObject(element)[idMember]
+		id := rest.AsObject(element)[idField]
 		isID := func(other any) bool { return encode(other) == encode(id) }
 		if !isID(ids) && !slices.ContainsFunc(rest.AsList(ids), isID) {
-			pattern = append(pattern, members{idMember: id})
+			pattern = append(pattern, jsonObject{idField: id})
 		}
 	}
 	return pattern

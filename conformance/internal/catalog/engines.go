@@ -18,10 +18,10 @@ var engineCases = []definition{
 		r.expectApplied(o, r.succeed(q), hasColumns)
 	}),
 	newCase("createTable/engine-final-slash", should, createSource, "a location can end with a slash, as ClickHouse sends it", func(r *caseRun) {
-		first, _ := r.locationSupply()
-		folder, name := path.Split(strings.TrimRight(fmt.Sprint(first.metadata["location"]), "/"))
+		first, _ := r.locationFactory()
+		dir, name := path.Split(strings.TrimRight(fmt.Sprint(first.metadata["location"]), "/"))
 		o := first.sibling(rest.Tables, "two")
-		r.expectApplied(o, r.succeed(o.createRequest(`"location":`+encode(folder+"slash-"+name+"/"))), hasColumns)
+		r.expectApplied(o, r.succeed(o.createRequest(`"location":`+encode(dir+"slash-"+name+"/"))), hasColumns)
 		r.commit("", o, setProperty)
 	}),
 	newCase("updateTable/engine-explicit-ids", should, "schema SetCurrentSchemaUpdate", "a commit selects its new schema, spec and sort order by explicit ID, as DuckDB does",

@@ -19,7 +19,7 @@ func evolutionCases() []definition {
 			newCase(commitOperation(k)+"/remove-last-property", must, "schema RemovePropertiesUpdate", "all properties can be removed", func(r *caseRun) {
 				o := r.newObject(k)
 				q := o.commitRequest("", "")
-				rest.AsObject(q.Body)["updates"] = []any{members{"action": "remove-properties", "removals": slices.Sorted(maps.Keys(rest.AsObject(o.metadata["properties"])))}}
+				rest.AsObject(q.Body)["updates"] = []any{jsonObject{"action": "remove-properties", "removals": slices.Sorted(maps.Keys(rest.AsObject(o.metadata["properties"])))}}
 				r.expectApplied(o, r.tryFeature("removing server-assigned properties", q), `{"properties":{"conform.old":null}}`)
 			}),
 			newCase(commitOperation(k)+"/same-location-as-load", quality, "response 200", "a commit and the next load return the same metadata-location", func(r *caseRun) {
@@ -77,7 +77,7 @@ var combinedUpdates = []commitCase{
 	{
 		id: "late-sequence-number", title: "a stale sequence number returns 409, so that the client retries", source: tableSpec + "Sequence Numbers",
 		level: quality, feature: otherRefs, snapshots: 1, before: join(addSnapshot(2, 1, 2), setRef("audit", "branch", 2)),
-		requirements: assertMain(1), updates: join(addSnapshot(3, 1, 2), setMain(3)), refusal: &commitFailed,
+		requirements: assertMain(1), updates: join(addSnapshot(3, 1, 2), setMain(3)), rejection: &commitFailed,
 	},
 	{
 		id: "unassigned-schema-id", title: "the read-only ID of a new schema is ignored, even if it is -1", source: "schema Schema", level: quality,
@@ -95,7 +95,7 @@ var combinedCases = []definition{
 	}),
 	newCase("createTable/field-id-zero", quality, typesSource, "a column can have ID 0, as Spark and Paimon send it", func(r *caseRun) {
 		o := r.newName(rest.Tables)
-		r.expectApplied(o, r.succeed(o.createRequest(schemaMember(strings.Replace(columns, `"id":1`, `"id":0`, 1)))), hasColumns)
+		r.expectApplied(o, r.succeed(o.createRequest(schemaField(strings.Replace(columns, `"id":1`, `"id":0`, 1)))), hasColumns)
 	}),
 	newCase("updateTable/drop-partition-field", should, tableSpec+"Partition Evolution", "the last partition field can be dropped", func(r *caseRun) {
 		o := r.newName(rest.Tables)
@@ -119,10 +119,10 @@ var combinedCases = []definition{
 		o := r.newObject(rest.Tables)
 		var log []any
 		for n := range 2 {
-			log = append(log, members{"metadata-file": o.file})
+			log = append(log, jsonObject{"metadata-file": o.file})
 			o.update(r.prepare(o.commitRequest("", setNumbered(n))))
 		}
-		r.expectPattern(runner.WrongDetail, "in the metadata", r.load(o), encode(members{"metadata-log": log}))
+		r.expectPattern(runner.WrongDetail, "in the metadata", r.load(o), encode(jsonObject{"metadata-log": log}))
 	}),
 	newCase("replaceView/old-version", should, "schema SetCurrentViewVersionUpdate", "a view version from an hour ago can become current again", func(r *caseRun) {
 		o := r.newName(rest.Views)
@@ -137,7 +137,7 @@ var combinedCases = []definition{
 	}),
 	newCase("updateProperties/remove-last-property", must, "", "a namespace still exists after all of its properties are removed", func(r *caseRun) {
 		name := r.newNamespaceWithProperties()
-		body := members{"removals": slices.Sorted(maps.Keys(r.loadProperties(name)))}
+		body := jsonObject{"removals": slices.Sorted(maps.Keys(r.loadProperties(name)))}
 		r.tryFeature("removing server-assigned properties", propertiesRequest(name, encode(body)))
 		r.succeed(rest.Get(rest.NamespacePath(name)))
 		r.expectProperties(name, `{"conform.old":null,"conform.kept":null}`)

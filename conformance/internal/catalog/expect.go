@@ -189,8 +189,8 @@ func (r *caseRun) sendValid(feature string, q rest.Request) rest.Response {
 	return r.tryFeature(feature, q)
 }
 
-// refusal is an error response that the spec documents.
-type refusal struct {
+// rejection is an error response that the spec documents.
+type rejection struct {
 	status int
 	// types contains the correct error types. Optional.
 	types []string
@@ -199,24 +199,24 @@ type refusal struct {
 }
 
 var (
-	badRequest    = refusal{status: http.StatusBadRequest}
-	noNamespace   = refusal{http.StatusNotFound, []string{"NoSuchNamespaceException"}, quality}
-	alreadyExists = refusal{http.StatusConflict, []string{"AlreadyExistsException"}, quality}
-	notEmpty      = refusal{http.StatusConflict, []string{"NamespaceNotEmptyException"}, quality}
-	commitFailed  = refusal{http.StatusConflict, []string{"CommitFailedException"}, should}
+	badRequest    = rejection{status: http.StatusBadRequest}
+	noNamespace   = rejection{http.StatusNotFound, []string{"NoSuchNamespaceException"}, quality}
+	alreadyExists = rejection{http.StatusConflict, []string{"AlreadyExistsException"}, quality}
+	notEmpty      = rejection{http.StatusConflict, []string{"NamespaceNotEmptyException"}, quality}
+	commitFailed  = rejection{http.StatusConflict, []string{"CommitFailedException"}, should}
 )
 
 // notFound returns the refusal for a missing resource. Each name, such as "Table", allows an error type.
-func notFound(names ...string) refusal {
-	want := refusal{status: http.StatusNotFound, typeLevel: should}
+func notFound(names ...string) rejection {
+	want := rejection{status: http.StatusNotFound, typeLevel: should}
 	for _, name := range names {
 		want.types = append(want.types, "NoSuch"+name+"Exception")
 	}
 	return want
 }
 
-// refuse sends a request that the server must refuse. The objects must stay unchanged.
-func (r *caseRun) refuse(q rest.Request, want refusal, unchanged ...*object) {
+// expectRejected sends a request that the server must expectRejected. The objects must stay unchanged.
+func (r *caseRun) expectRejected(q rest.Request, want rejection, unchanged ...*object) {
 	findChange := r.watch(unchanged...)
 	got := r.send(q)
 	operation := q.Operation().ID
@@ -244,9 +244,9 @@ func (r *caseRun) refuse(q rest.Request, want refusal, unchanged ...*object) {
 	}
 }
 
-// refuseInvalid sends a request that would make the metadata of an object invalid. The spec names no status for this,
+// expectInvalidRejected sends a request that would make the metadata of an object invalid. The spec names no status for this,
 // so only a change of the objects fails at the level of the case.
-func (r *caseRun) refuseInvalid(q rest.Request, unchanged ...*object) {
+func (r *caseRun) expectInvalidRejected(q rest.Request, unchanged ...*object) {
 	findChange := r.watch(unchanged...)
 	got := r.send(q)
 	switch change := findChange(); {

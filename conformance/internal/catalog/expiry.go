@@ -20,6 +20,6 @@ var expiryCases = []definition{
 
 		conflict := commitFailed
 		conflict.typeLevel = quality
-		r.refuse(outdated, conflict, o)
+		r.expectRejected(outdated, conflict, o)
 	}),
 }

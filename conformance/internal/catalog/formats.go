@@ -65,7 +65,7 @@ func (r *caseRun) inFormat(q rest.Request) rest.Request {
 // expectFormat fails the case if a table lacks the format of the case, which the server is known to support.
 func (r *caseRun) expectFormat(o *object) {
 	if r.format != 0 && o.kind == rest.Tables {
-		r.expectContent("in the table metadata", o.metadata, members{"format-version": r.format})
+		r.expectContent("in the table metadata", o.metadata, jsonObject{"format-version": r.format})
 	}
 }
 
@@ -141,7 +141,7 @@ func (r *caseRun) testUpgrade(from, to int) {
 	}
 	r.send(o.commitRequest("", setRef("v1", "tag", 2))) // tags and statistics are optional
 	r.send(o.commitRequest("", setStatistics))
-	kept, before := members{}, r.load(o)
+	kept, before := jsonObject{}, r.load(o)
 	for _, name := range keptByUpgrade {
 		if before[name] != nil {
 			kept[name] = withoutDefaults(before[name])
@@ -149,7 +149,7 @@ func (r *caseRun) testUpgrade(from, to int) {
 	}
 	r.commit("", o, upgradeTo(to))
 	r.expectStored(o, kept)
-	r.expectRequiredMembers(o.metadata, to)
+	r.expectRequiredFields(o.metadata, to)
 	r.commit("", o, o.nextAppend(3))
 	r.commit("", o, `{"action":"add-spec","spec":{"spec-id":2,"fields":[{"field-id":1001,"source-id":2,"name":"text","transform":"identity"}]}}`, useLastSpec)
 	r.commit("", o, o.nextAppend(4))
@@ -168,7 +168,7 @@ func withoutDefaults(value any) any {
 	if rest.AsObject(value) == nil {
 		return value
 	}
-	pattern := members{}
+	pattern := jsonObject{}
 	for name, child := range rest.AsObject(value) {
 		if child != nil && (name != "sequence-number" || asInt(child) != 0) {
 			pattern[name] = withoutDefaults(child)

@@ -22,8 +22,8 @@ func invariantCases() (cases []definition) {
 		}
 		add("load"+kindName(k), "", fmt.Sprintf("all %s metadata returned during the run is valid under the spec", k))
 		add(commitOperation(k), "", fmt.Sprintf("no commit has a side effect that the %s spec forbids", k))
-		for _, member := range invariant.OwnCases[commitOperation(k)] {
-			add(commitOperation(k), "-"+member, fmt.Sprintf("every commit updates %s as the %s spec requires", member, k))
+		for _, field := range invariant.OwnCases[commitOperation(k)] {
+			add(commitOperation(k), "-"+field, fmt.Sprintf("every commit updates %s as the %s spec requires", field, k))
 		}
 	}
 	return cases
@@ -53,7 +53,7 @@ func (l *responseLog) addFromSequence(v invariant.Violation, shorten func() (str
 		text, calls := shorten()
 		l.update(v.Case, func(log *caseLog) {
 			log.add(newExample(v, text, calls), v.Symptom, true)
-			log.isDue = true
+			log.mustRun = true
 		})
 	}
 }
@@ -67,7 +67,7 @@ func (r *caseRun) checkChange(before []byte, q rest.Request, got rest.Response) 
 	for _, v := range invariant.CheckChange(invariant.Change{Before: invariant.Parse(before), After: invariant.Parse(got.Body), Request: q.EncodedBody()}) {
 		r.log.update(v.Case, func(log *caseLog) {
 			log.add(newExample(v, "after the commit, "+v.String(), slices.Clone(rest.CallsUntil(r.Calls, got))), v.Symptom, false)
-			log.isDue = true
+			log.mustRun = true
 		})
 	}
 }

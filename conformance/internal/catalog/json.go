@@ -12,8 +12,8 @@ import (
 
 const maxValue = 200 // bytes of a JSON value in a finding
 
-// members is a JSON object.
-type members = map[string]any
+// jsonObject is a JSON object.
+type jsonObject = map[string]any
 
 // parse decodes JSON text of a case.
 func parse(text string) any {
@@ -35,7 +35,7 @@ func show(value any) string {
 }
 
 // bodyOf returns the JSON object in a response, or nil.
-func bodyOf(got rest.Response) members { return rest.AsObject(rest.DecodeJSON(got.Body)) }
+func bodyOf(got rest.Response) jsonObject { return rest.AsObject(rest.DecodeJSON(got.Body)) }
 
 func asStrings(value any) []string {
 	return rest.Map(rest.AsList(value), func(element any) string { return fmt.Sprint(element) })
@@ -48,11 +48,11 @@ func asInt(value any) int64 {
 	return n
 }
 
-// sameSpelling removes the differences between two spellings of a type: the space in decimal(9, 2), and default parameters.
-var sameSpelling = strings.NewReplacer("(OGC:CRS84)", "", "(OGC:CRS84, spherical)", "", "(OGC:CRS84,spherical)", "", ", ", ",")
+// typeNormalizer removes the differences between two spellings of a type: the space in decimal(9, 2), and default parameters.
+var typeNormalizer = strings.NewReplacer("(OGC:CRS84)", "", "(OGC:CRS84, spherical)", "", "(OGC:CRS84,spherical)", "", ", ", ",")
 
-// pointerStep escapes a name, so that it is one step of a JSON pointer, and the pointer is one word of a finding.
-var pointerStep = strings.NewReplacer("/", "~1", " ", "%20")
+// pointerEscaper escapes a name, so that it is one step of a JSON pointer, and the pointer is one word of a finding.
+var pointerEscaper = strings.NewReplacer("/", "~1", " ", "%20")
 
 // Parts of patterns that JSON text cannot express.
 type (
@@ -92,9 +92,9 @@ func wrongValue(pointer string, want, value any) *mismatch {
 // absent or null.
 func findMismatch(pointer string, pattern, value any) *mismatch {
 	switch want := pattern.(type) {
-	case members:
+	case jsonObject:
 		for _, name := range slices.Sorted(maps.Keys(want)) {
-			if d := findMismatch(pointer+"/"+pointerStep.Replace(name), want[name], rest.AsObject(value)[name]); d != nil {
+			if d := findMismatch(pointer+"/"+pointerEscaper.Replace(name), want[name], rest.AsObject(value)[name]); d != nil {
 				if value == nil && pointer != "" {
 					return wrongValue(pointer, want, nil)
 				}
@@ -129,7 +129,7 @@ func findMismatch(pointer string, pattern, value any) *mismatch {
 			}
 		}
 	default:
-		if sameSpelling.Replace(encode(value)) != sameSpelling.Replace(encode(want)) {
+		if typeNormalizer.Replace(encode(value)) != typeNormalizer.Replace(encode(want)) {
 			return wrongValue(pointer, want, value)
 		}
 	}
@@ -137,7 +137,7 @@ func findMismatch(pointer string, pattern, value any) *mismatch {
 }
 
 // isSameItem reports whether a pattern has the ID or the name of an element of a list.
-func isSameItem(pattern, element members) bool {
+func isSameItem(pattern, element jsonObject) bool {
 	identifiers := []string{"snapshot-id", "name", "spec-id", "order-id"}
 	return slices.ContainsFunc(identifiers, func(name string) bool { return pattern[name] != nil && encode(pattern[name]) == encode(element[name]) })
 }

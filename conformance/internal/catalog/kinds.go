@@ -112,7 +112,7 @@ func (n naming) test(r *caseRun, held rest.Kind) {
 	r.expectKept(kept...)
 	switch {
 	case !got.OK():
-		n.judgeRefusal(r, got, target, source)
+		n.checkRejection(r, got, target, source)
 	case n.prefix == stagingPrefix:
 	case n.kind == namespaceKind:
 		r.expectKept(target)
@@ -125,7 +125,7 @@ func (n naming) test(r *caseRun, held rest.Kind) {
 	}
 }
 
-func (n naming) judgeRefusal(r *caseRun, got rest.Response, target, source *object) {
+func (n naming) checkRejection(r *caseRun, got rest.Response, target, source *object) {
 	if got.Refused() && source != nil {
 		r.expectKept(source)
 	}

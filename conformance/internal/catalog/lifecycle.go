@@ -19,15 +19,15 @@ func objectCases(k rest.Kind) []definition {
 		}),
 		newCase("create"+name+"/exists", must, "response 409", "reusing the name of an existing "+noun+" returns 409", func(r *caseRun) {
 			o := r.newObject(k)
-			r.refuse(o.createRequest(`"properties":{"conform.new":"1"}`), alreadyExists, o)
+			r.expectRejected(o.createRequest(`"properties":{"conform.new":"1"}`), alreadyExists, o)
 		}),
 		newCase("create"+name+"/exists-as-"+other, must, "response 409", "reusing the name of an existing "+other+" returns 409", func(r *caseRun) {
 			o := r.newObject(otherKind(k))
-			r.refuse(o.sibling(k, o.name).createRequest(""), alreadyExists, o)
+			r.expectRejected(o.sibling(k, o.name).createRequest(""), alreadyExists, o)
 		}),
 		newCase("create"+name+"/no-schema", should, "response 400", "a request without a schema returns 400", func(r *caseRun) {
 			o := r.newName(k)
-			r.refuse(o.createRequest(`"schema":null`), badRequest, o)
+			r.expectRejected(o.createRequest(`"schema":null`), badRequest, o)
 		}),
 		newCase("load"+name+"/load", must, "", noun+"s with the same name in two namespaces are separate", func(r *caseRun) {
 			for _, o := range []*object{r.newObject(k), r.newObject(k)} {
@@ -36,7 +36,7 @@ func objectCases(k rest.Kind) []definition {
 		}),
 		newCase("load"+name+"/is-"+other, must, "response 404", "passing the name of a "+other+" returns 404", func(r *caseRun) {
 			o := r.newObject(otherKind(k))
-			r.refuse(rest.Get(o.sibling(k, o.name).path()), notFound(name))
+			r.expectRejected(rest.Get(o.sibling(k, o.name).path()), notFound(name))
 		}),
 		newCase(noun+"Exists/exists", must, "response 204", "HEAD finds an existing "+noun, func(r *caseRun) {
 			r.succeed(head(r.newObject(k).path()))
@@ -70,11 +70,11 @@ func objectCases(k rest.Kind) []definition {
 		}),
 		newCase("drop"+name+"/is-"+other, must, "response 404", "passing the name of a "+other+" returns 404", func(r *caseRun) {
 			o := r.newObject(otherKind(k))
-			r.refuse(o.sibling(k, o.name).dropRequest(), notFound(name), o)
+			r.expectRejected(o.sibling(k, o.name).dropRequest(), notFound(name), o)
 		}),
 		newCase("dropNamespace/has-"+noun, must, "response 409", "dropping a namespace that contains a "+noun+" returns 409", func(r *caseRun) {
 			o := r.newObject(k)
-			r.refuse(rest.DeleteRequest(rest.NamespacePath(o.namespace)), notEmpty, o)
+			r.expectRejected(rest.DeleteRequest(rest.NamespacePath(o.namespace)), notEmpty, o)
 		}),
 	}
 }
@@ -82,11 +82,11 @@ func objectCases(k rest.Kind) []definition {
 func renameCases(k rest.Kind) []definition {
 	operation, noun, other := "rename"+kindName(k), string(k), string(otherKind(k))
 	const moves = "renames across namespaces"
-	refuseExisting := func(existing rest.Kind) func(*caseRun) {
+	rejectsExisting := func(existing rest.Kind) func(*caseRun) {
 		return func(r *caseRun) {
 			o := r.newObject(k)
 			to := r.create(o.sibling(existing, "two"))
-			r.refuse(o.renameRequest(to), alreadyExists, o, to)
+			r.expectRejected(o.renameRequest(to), alreadyExists, o, to)
 		}
 	}
 	return []definition{
@@ -103,12 +103,12 @@ func renameCases(k rest.Kind) []definition {
 			r.prepare(o.renameRequest(to))
 			r.expectApplied(to, r.succeed(to.commitRequest("", setProperty)), hasProperty)
 		}),
-		newCase(operation+"/exists", must, "response 409", "reusing the name of an existing "+noun+" returns 409", refuseExisting(k)),
-		newCase(operation+"/exists-as-"+other, must, "response 409", "reusing the name of an existing "+other+" returns 409", refuseExisting(otherKind(k))),
+		newCase(operation+"/exists", must, "response 409", "reusing the name of an existing "+noun+" returns 409", rejectsExisting(k)),
+		newCase(operation+"/exists-as-"+other, must, "response 409", "reusing the name of an existing "+other+" returns 409", rejectsExisting(otherKind(k))),
 		newCase(operation+"/missing-namespace", must, "response 404", "a missing destination namespace returns 404", func(r *caseRun) {
 			o := r.newName(k)
 			r.tryFeature(moves, r.newObject(k).renameRequest(o))
-			r.refuse(o.renameRequest(r.inMissingNamespace(k)), notFound("Namespace"), o)
+			r.expectRejected(o.renameRequest(r.inMissingNamespace(k)), notFound("Namespace"), o)
 		}),
 	}
 }

@@ -230,7 +230,7 @@ func (r *caseRun) testRemovals(action, selector string, replace func(n int) stri
 	}
 	names := removedElements[action]
 	r.requireElements(o, names[1], len(old)+1)
-	remove := func(ids ...int64) string { return encode(members{"action": action, names[0]: ids}) }
+	remove := func(ids ...int64) string { return encode(jsonObject{"action": action, names[0]: ids}) }
 	r.prepareFeature(action, o, remove(old[2]))
 	r.commit("", o, remove(old[4], old[0], old[1]))
 }
@@ -263,7 +263,7 @@ func (r *caseRun) testRequirements(o *object, all ...requirement) {
 	for i, q := range all {
 		list := slices.Clone(met)
 		list[i] = q.unmet
-		r.refuse(o.commitRequest(join(list...), setProperty), refusal{status: commitFailed.status}, o) // other cases test the error type
+		r.expectRejected(o.commitRequest(join(list...), setProperty), rejection{status: commitFailed.status}, o) // other cases test the error type
 	}
 	r.expectApplied(o, r.succeed(o.commitRequest(join(met...), setProperty)), hasProperty)
 }
@@ -309,9 +309,9 @@ func testLongTransaction(r *caseRun) {
 	for i, o := range tables {
 		changes = append(changes, o.commitBody(met, join(setNumbered(10+i), setProperty)))
 	}
-	refused := slices.Clone(changes)
-	refused[2] = tables[2].commitBody(join(met, unmetRequirement), setProperty)
-	r.refuse(transaction(refused...), refusal{status: commitFailed.status}, tables...)
+	rejected := slices.Clone(changes)
+	rejected[2] = tables[2].commitBody(join(met, unmetRequirement), setProperty)
+	r.expectRejected(transaction(rejected...), rejection{status: commitFailed.status}, tables...)
 
 	r.succeed(transaction(changes...))
 	for i, o := range tables {

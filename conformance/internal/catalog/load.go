@@ -73,7 +73,7 @@ func (o *object) snapshotsRequest(mode string) rest.Request {
 	return withQuery(rest.Get(o.path()), "snapshots="+mode)
 }
 
-func snapshotIDs(metadata members) []string {
+func snapshotIDs(metadata jsonObject) []string {
 	return rest.Map(rest.AsList(metadata["snapshots"]), func(snapshot any) string { return encode(rest.AsObject(snapshot)["snapshot-id"]) })
 }
 

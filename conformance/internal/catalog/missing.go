@@ -13,7 +13,7 @@ func (r *caseRun) inMissingNamespace(k rest.Kind) *object {
 
 // missingCases returns a case for each operation that gets the name of a missing namespace, table or view.
 func missingCases() (cases []definition) {
-	add := func(k rest.Kind, missing string, want refusal, requests func(*object) []rest.Request) {
+	add := func(k rest.Kind, missing string, want rejection, requests func(*object) []rest.Request) {
 		for i, example := range requests(&object{kind: k, namespace: "n", name: "n"}) {
 			name := example.Operation().ID + "/missing-" + missing
 			cases = append(cases, newCase(name, must, "response 404", "a missing "+missing+" returns 404", func(r *caseRun) {
@@ -21,7 +21,7 @@ func missingCases() (cases []definition) {
 				if missing == "namespace" {
 					newName = r.inMissingNamespace
 				}
-				r.refuse(requests(newName(k))[i], want)
+				r.expectRejected(requests(newName(k))[i], want)
 			}))
 		}
 	}
@@ -40,9 +40,9 @@ func missingCases() (cases []definition) {
 		add(k, "namespace", notFound(kindName(k), "Namespace"), func(o *object) []rest.Request { return []rest.Request{rest.Get(o.path())} })
 	}
 	add(rest.Tables, "table", notFound("Table"), func(o *object) []rest.Request {
-		return []rest.Request{rest.Post(o.path()+"/unregister", nil), rest.Get(o.path() + "/credentials"), rest.Post(o.path()+"/plan", members{})}
+		return []rest.Request{rest.Post(o.path()+"/unregister", nil), rest.Get(o.path() + "/credentials"), rest.Post(o.path()+"/plan", jsonObject{})}
 	})
-	add(rest.Tables, "function", refusal{http.StatusNotFound, []string{"NoSuchFunctionException"}, quality}, func(o *object) []rest.Request {
+	add(rest.Tables, "function", rejection{http.StatusNotFound, []string{"NoSuchFunctionException"}, quality}, func(o *object) []rest.Request {
 		return []rest.Request{rest.Get(rest.NamespacePath(o.namespace) + "/functions/missing")}
 	})
 	return cases

@@ -17,7 +17,7 @@ var namespaceCases = []definition{
 	}),
 	newCase("createNamespace/exists", must, "response 409", "creating an existing namespace returns 409", func(r *caseRun) {
 		name := r.newNamespace()
-		r.refuse(rest.CreateNamespaceRequest(name, map[string]string{"conform.new": "1"}), alreadyExists)
+		r.expectRejected(rest.CreateNamespaceRequest(name, map[string]string{"conform.new": "1"}), alreadyExists)
 		r.expectProperties(name, `{"conform.new":null}`)
 	}),
 	newCase("createNamespace/nested", must, "parameter namespace", "a nested namespace is loaded with the advertised separator", func(r *caseRun) {
@@ -25,10 +25,10 @@ var namespaceCases = []definition{
 		r.expectNamespace(r.succeed(rest.Get(rest.NamespacePath(child))), child)
 	}),
 	newCase("createNamespace/invalid-json", should, "response 400", "invalid JSON returns 400", func(r *caseRun) {
-		r.refuse(rest.Post("/namespaces", rest.RawBody(`{"namespace":[`)), badRequest)
+		r.expectRejected(rest.Post("/namespaces", rest.RawBody(`{"namespace":[`)), badRequest)
 	}),
 	newCase("createNamespace/no-name", should, "response 400", "a request without the namespace returns 400", func(r *caseRun) {
-		r.refuse(rest.Post("/namespaces", members{"properties": members{}}), badRequest)
+		r.expectRejected(rest.Post("/namespaces", jsonObject{"properties": jsonObject{}}), badRequest)
 	}),
 	newCase("loadNamespaceMetadata/load", must, "", "the response contains the namespace's name", func(r *caseRun) {
 		name := r.newNamespace()
@@ -75,7 +75,7 @@ var namespaceCases = []definition{
 	newCase("dropNamespace/has-namespace", quality, "response 409", "dropping a namespace that has a child namespace returns 409", func(r *caseRun) {
 		parent := r.newNamespace()
 		child := r.newChild(parent, "child")
-		r.refuse(rest.DeleteRequest(rest.NamespacePath(parent)), notEmpty)
+		r.expectRejected(rest.DeleteRequest(rest.NamespacePath(parent)), notEmpty)
 		r.succeed(rest.Get(rest.NamespacePath(child)))
 	}),
 }
@@ -110,8 +110,8 @@ var propertyCases = []definition{
 		}),
 	newCase("updateProperties/same-key", must, "response 422", "a key in both updates and removals returns 422", func(r *caseRun) {
 		name := r.newNamespaceWithProperties()
-		r.refuse(propertiesRequest(name, `{"removals":["conform.old"],"updates":{"conform.old":"2","conform.new":"1"}}`),
-			refusal{status: http.StatusUnprocessableEntity})
+		r.expectRejected(propertiesRequest(name, `{"removals":["conform.old"],"updates":{"conform.old":"2","conform.new":"1"}}`),
+			rejection{status: http.StatusUnprocessableEntity})
 		r.expectProperties(name, `{"conform.old":"1","conform.new":null}`)
 	}),
 }
@@ -153,7 +153,7 @@ func (r *caseRun) expectNamespace(got rest.Response, name string) {
 	}
 }
 
-func (r *caseRun) loadProperties(namespace string) members {
+func (r *caseRun) loadProperties(namespace string) jsonObject {
 	return rest.AsObject(bodyOf(r.prepare(rest.Get(rest.NamespacePath(namespace))))["properties"])
 }
 
@@ -176,7 +176,7 @@ func (r *caseRun) newNamespaceWithProperties() string {
 }
 
 // updateProperties changes a new namespace, compares its properties with the pattern, and returns the response.
-func (r *caseRun) updateProperties(body, pattern string) members {
+func (r *caseRun) updateProperties(body, pattern string) jsonObject {
 	name := r.newNamespaceWithProperties()
 	got := r.succeed(propertiesRequest(name, body))
 	r.expectProperties(name, pattern)

@@ -54,8 +54,8 @@ func (n numbering) columns() string {
 	return text
 }
 
-// tableMembers returns the members of a request in which identifiers, partitions and order use the columns id and last.
-func (n numbering) tableMembers() string {
+// tableFields returns the members of a request in which identifiers, partitions and order use the columns id and last.
+func (n numbering) tableFields() string {
 	return fmt.Sprintf(`"schema":{"type":"struct","schema-id":0,"identifier-field-ids":[%[1]d,%[2]d],"fields":[%[3]s]},`+
 		`"partition-spec":{"spec-id":0,"fields":[{"field-id":%[4]d,"source-id":%[2]d,"name":"last","transform":"identity"},`+
 		`{"field-id":%[5]d,"source-id":%[1]d,"name":"id_bucket","transform":"bucket[16]"}]},`+
@@ -66,7 +66,7 @@ func (n numbering) tableMembers() string {
 
 func (n numbering) testTable(r *caseRun) {
 	o := r.newName(rest.Tables)
-	q := o.createRequest(n.tableMembers())
+	q := o.createRequest(n.tableFields())
 	r.expectCreated(o, q, r.succeed(q))
 	r.expectReferences(o)
 	r.prependColumn(o)
@@ -74,7 +74,7 @@ func (n numbering) testTable(r *caseRun) {
 
 func (n numbering) testStagedTable(r *caseRun) {
 	o := r.newName(rest.Tables)
-	staging := o.createRequest(n.tableMembers() + `,"stage-create":true`)
+	staging := o.createRequest(n.tableFields() + `,"stage-create":true`)
 	r.expectContent("in the response's metadata", o.update(r.succeed(staging)), creationEffect(rest.AsObject(staging.Body)))
 	r.expectReferences(o)
 	// The engine writes its files with the staged IDs, so the commit must keep them.
@@ -84,7 +84,7 @@ func (n numbering) testStagedTable(r *caseRun) {
 
 func (n numbering) testView(r *caseRun) {
 	o := r.newName(rest.Views)
-	q := o.createRequest(schemaMember(n.columns()))
+	q := o.createRequest(schemaField(n.columns()))
 	r.expectCreated(o, q, r.succeed(q))
 }
 
@@ -98,12 +98,12 @@ func (n numbering) testViewVersion(r *caseRun) {
 // expectReferences fails the case unless the identifiers, partitions and order of tableMembers still use their columns.
 func (r *caseRun) expectReferences(o *object) {
 	ids := o.columnIDs()
-	first := members{"source-id": ids["id"]}
-	last := members{"source-id": ids["last"]}
-	r.expectContent("in the table metadata", o.metadata, members{
-		"current-schema":     members{"identifier-field-ids": exactSet{ids["id"], ids["last"]}},
-		"default-spec":       members{"fields": exactList{last, first}},
-		"default-sort-order": members{"fields": exactList{first, last}},
+	first := jsonObject{"source-id": ids["id"]}
+	last := jsonObject{"source-id": ids["last"]}
+	r.expectContent("in the table metadata", o.metadata, jsonObject{
+		"current-schema":     jsonObject{"identifier-field-ids": exactSet{ids["id"], ids["last"]}},
+		"default-spec":       jsonObject{"fields": exactList{last, first}},
+		"default-sort-order": jsonObject{"fields": exactList{first, last}},
 	})
 }
 
@@ -119,12 +119,12 @@ func (o *object) columnIDs() map[string]int64 {
 // prependColumn adds a first column, as ALTER TABLE does. The IDs are then out of order, and the server must keep them.
 func (r *caseRun) prependColumn(o *object) {
 	id := int(asInt(o.metadata["last-column-id"])) + 1
-	schema := members{}
+	schema := jsonObject{}
 	maps.Copy(schema, rest.AsObject(o.metadata["current-schema"]))
 	schema["schema-id"] = asInt(schema["schema-id"]) + 1
 	schema["fields"] = append([]any{rest.Column(id, "added")}, rest.AsList(schema["fields"])...)
 
 	q := o.commitRequest(`{"type":"assert-last-assigned-field-id","last-assigned-field-id":${last-column-id}}`, "")
-	rest.AsObject(q.Body)["updates"] = []any{members{"action": "add-schema", "last-column-id": id, "schema": schema}, parse(useLastSchema)}
+	rest.AsObject(q.Body)["updates"] = []any{jsonObject{"action": "add-schema", "last-column-id": id, "schema": schema}, parse(useLastSchema)}
 	r.expectCommitted(o, q, r.succeed(q))
 }

@@ -25,7 +25,7 @@ type object struct {
 	kind            rest.Kind
 	namespace, name string
 	// first and metadata are the metadata in the first and in the last response that update has read.
-	first, metadata members
+	first, metadata jsonObject
 	file            string // the last metadata-location
 	response        []byte // the last body that update has read
 }
@@ -61,8 +61,8 @@ func (o *object) path() string {
 	return o.kind.Path(o.namespace) + "/" + rest.EscapeName(o.name)
 }
 
-func (o *object) identifier() members {
-	return members{"namespace": rest.SplitNamespace(o.namespace), "name": o.name}
+func (o *object) identifier() jsonObject {
+	return jsonObject{"namespace": rest.SplitNamespace(o.namespace), "name": o.name}
 }
 
 // sibling returns another name in the namespace of o.
@@ -78,11 +78,11 @@ func (o *object) identity() string {
 // createRequest returns the request that creates o. The JSON members in changes replace those of the usual request,
 // and null removes a member.
 func (o *object) createRequest(changes string) rest.Request {
-	body := members{"name": o.name, "schema": parse(`{"type":"struct","schema-id":0,"fields":[` + columns + `]}`)}
+	body := jsonObject{"name": o.name, "schema": parse(`{"type":"struct","schema-id":0,"fields":[` + columns + `]}`)}
 	if o.kind == rest.Views {
-		body["view-version"], body["properties"] = rest.ViewVersion(1, o.namespace, "select 1"), members{"conform.old": "1"}
+		body["view-version"], body["properties"] = rest.ViewVersion(1, o.namespace, "select 1"), jsonObject{"conform.old": "1"}
 	} else {
-		body["stage-create"], body["properties"] = false, members{"conform.old": "1", "format-version": strconv.Itoa(defaultFormat)}
+		body["stage-create"], body["properties"] = false, jsonObject{"conform.old": "1", "format-version": strconv.Itoa(defaultFormat)}
 	}
 	maps.Copy(body, rest.AsObject(parse("{"+changes+"}")))
 	maps.DeleteFunc(body, func(_ string, value any) bool { return value == nil })
@@ -94,7 +94,7 @@ func (o *object) dropRequest() rest.Request {
 }
 
 func (o *object) renameRequest(to *object) rest.Request {
-	return rest.Post("/"+string(o.kind)+"s/rename", members{"source": o.identifier(), "destination": to.identifier()})
+	return rest.Post("/"+string(o.kind)+"s/rename", jsonObject{"source": o.identifier(), "destination": to.identifier()})
 }
 
 func (o *object) registerRequest(file string) rest.Request {
@@ -102,10 +102,10 @@ func (o *object) registerRequest(file string) rest.Request {
 }
 
 // commitBody returns a commit. The arguments are elements of JSON arrays, with the variables of expand.
-func (o *object) commitBody(requirements, updates string) members {
+func (o *object) commitBody(requirements, updates string) jsonObject {
 	parsed := parse(o.expand("[" + updates + "]"))
 	o.adaptSnapshots(rest.AsList(parsed))
-	return members{"identifier": o.identifier(), "requirements": parse(o.expand("[" + requirements + "]")), "updates": parsed}
+	return jsonObject{"identifier": o.identifier(), "requirements": parse(o.expand("[" + requirements + "]")), "updates": parsed}
 }
 
 func (o *object) commitRequest(requirements, updates string) rest.Request {
@@ -134,12 +134,12 @@ func (o *object) expand(text string) string {
 
 // update reads the metadata in a response, and returns it. It adds members such as current-schema, so that patterns
 // need not know the IDs that the server has chosen.
-func (o *object) update(got rest.Response) members {
-	m, body := members{}, bodyOf(got)
+func (o *object) update(got rest.Response) jsonObject {
+	m, body := jsonObject{}, bodyOf(got)
 	maps.Copy(m, rest.AsObject(body["metadata"]))
-	resolve := func(name, list, idMember string, id any) {
+	resolve := func(name, list, idField string, id any) {
 		for _, element := range rest.AsList(m[list]) {
-			if id != nil && encode(rest.AsObject(element)[idMember]) == encode(id) {
+			if id != nil && encode(rest.AsObject(element)[idField]) == encode(id) {
 				m[name] = element
 			}
 		}
@@ -179,7 +179,7 @@ func (r *caseRun) create(o *object) *object {
 func (r *caseRun) newObject(k rest.Kind) *object { return r.create(r.newName(k)) }
 
 // load returns the metadata of an object that must exist.
-func (r *caseRun) load(o *object) members { return o.update(r.succeed(rest.Get(o.path()))) }
+func (r *caseRun) load(o *object) jsonObject { return o.update(r.succeed(rest.Get(o.path()))) }
 
 // expectStored fails the case unless the object exists, and its metadata contains the pattern.
 func (r *caseRun) expectStored(o *object, pattern any) {
@@ -209,11 +209,11 @@ func (r *caseRun) expectAbsent(path, when string) {
 
 // watch reads objects. It returns a function that describes their first change since then, or returns "".
 func (r *caseRun) watch(objects ...*object) func() string {
-	read := func() members {
-		state := members{}
+	read := func() jsonObject {
+		state := jsonObject{}
 		for _, o := range objects {
 			if got := r.send(rest.Get(o.path())); got.OK() {
-				state[o.name] = stableMembers(rest.AsObject(bodyOf(got)["metadata"]))
+				state[o.name] = stableFields(rest.AsObject(bodyOf(got)["metadata"]))
 			} else if !got.Refused() {
 				state[o.name] = fmt.Sprintf("unreadable (%d)", got.Status)
 			}
@@ -239,8 +239,8 @@ func (r *caseRun) watch(objects ...*object) func() string {
 	}
 }
 
-// stableMembers removes the parts of metadata that a server may change without a request to do so.
-func stableMembers(metadata members) members {
+// stableFields removes the parts of metadata that a server may change without a request to do so.
+func stableFields(metadata jsonObject) jsonObject {
 	delete(metadata, "last-updated-ms")
 	delete(metadata, "metadata-log")
 	maps.DeleteFunc(rest.AsObject(metadata["properties"]), func(name string, _ any) bool { return !strings.HasPrefix(name, "conform.") })

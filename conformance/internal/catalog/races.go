@@ -34,7 +34,7 @@ var raceCases = []definition{
 		for round := range rounds {
 			q := r.create(first.sibling(rest.Tables, fmt.Sprint("n", round))).dropRequest()
 			for _, got := range r.sendConcurrently(func(int) rest.Request { return q }) {
-				if !got.OK() && got.Status != http.StatusNotFound && !isTurnedAway(got) {
+				if !got.OK() && got.Status != http.StatusNotFound && !isThrottledOrDenied(got) {
 					r.failf("a concurrent drop returned %v", got)
 				}
 			}
@@ -68,7 +68,7 @@ var raceCases = []definition{
 	newCase("updateTable/race-branches", should, tableSpec+"Sequence Numbers", "concurrent appends to different branches get different sequence numbers", testBranchRace),
 	newCase("commitTransaction/race-single-commits", must, "", "concurrent transactions and single-table commits do not overwrite each other", func(r *caseRun) {
 		a, b := r.newTransactionTables()
-		r.expectNoLostUpdate(func() members { return rest.AsObject(r.load(a)["properties"]) }, func(n int) rest.Request {
+		r.expectNoLostUpdate(func() jsonObject { return rest.AsObject(r.load(a)["properties"]) }, func(n int) rest.Request {
 			if n%2 == 0 {
 				return a.commitRequest("", setNumbered(n))
 			}
@@ -146,8 +146,8 @@ func (r *caseRun) raceRenameAndCommit(k rest.Kind) {
 }
 
 // raceForName renames the source to the target, while a rival also requests that name.
-func (r *caseRun) raceForName(t timing, source, target *object, rival rest.Request) {
-	renamed, other := r.racePair(t, source.renameRequest(target), rival)
+func (r *caseRun) raceForName(t timing, source, target *object, competing rest.Request) {
+	renamed, other := r.racePair(t, source.renameRequest(target), competing)
 	if r.findWinner([]rest.Response{renamed, other}) == 0 {
 		r.expectStored(target, source.identity())
 	} else if renamed.Refused() {
@@ -205,7 +205,7 @@ func testLoadRace(r *caseRun) {
 		requests[commit] = o.commitRequest(assertMain(n-1), join(appendSnapshot(n), setNumbered(100+i)))
 		responses := r.race(t.gap, requests...)
 		for j, got := range responses {
-			if j == commit || isTurnedAway(got) || got.Status >= http.StatusInternalServerError {
+			if j == commit || isThrottledOrDenied(got) || got.Status >= http.StatusInternalServerError {
 				continue
 			}
 			m, want := o.update(r.expectSuccess(requests[j], got)), n-1
@@ -231,7 +231,7 @@ func testSiblingRace(r *caseRun) {
 		}
 		responses := r.race(t.gap/2, requests...)
 		for i, got := range responses {
-			if !isTurnedAway(got) {
+			if !isThrottledOrDenied(got) {
 				r.expectSuccess(requests[i], got)
 			}
 		}

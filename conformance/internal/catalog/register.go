@@ -51,11 +51,11 @@ func (r *caseRun) newRegistrable(k rest.Kind) *object {
 
 func registerCases(k rest.Kind) []definition {
 	operation, noun, other := "register"+kindName(k), string(k), string(otherKind(k))
-	refuseExisting := func(existing rest.Kind) func(*caseRun) {
+	rejectsExisting := func(existing rest.Kind) func(*caseRun) {
 		return func(r *caseRun) {
 			source := r.newRegistrable(k)
 			o := r.create(source.sibling(existing, "two"))
-			r.refuse(o.sibling(k, o.name).registerRequest(source.file), alreadyExists, o)
+			r.expectRejected(o.sibling(k, o.name).registerRequest(source.file), alreadyExists, o)
 		}
 	}
 	return []definition{
@@ -69,15 +69,15 @@ func registerCases(k rest.Kind) []definition {
 			o := r.prepareRegistration(k).target
 			r.expectApplied(o, r.succeed(o.commitRequest("", setProperty)), hasProperty)
 		}),
-		newCase(operation+"/exists", must, "response 409", "reusing the name of an existing "+noun+" returns 409", refuseExisting(k)),
-		newCase(operation+"/exists-as-"+other, must, "response 409", "reusing the name of an existing "+other+" returns 409", refuseExisting(otherKind(k))),
+		newCase(operation+"/exists", must, "response 409", "reusing the name of an existing "+noun+" returns 409", rejectsExisting(k)),
+		newCase(operation+"/exists-as-"+other, must, "response 409", "reusing the name of an existing "+other+" returns 409", rejectsExisting(otherKind(k))),
 		newCase(operation+"/missing-namespace", must, "response 404", "a missing namespace returns 404", func(r *caseRun) {
-			r.refuse(r.inMissingNamespace(k).registerRequest(r.newRegistrable(k).file), noNamespace)
+			r.expectRejected(r.inMissingNamespace(k).registerRequest(r.newRegistrable(k).file), noNamespace)
 		}),
 		newCase(operation+"/invalid-file", should, "", "a missing metadata file is rejected", func(r *caseRun) {
 			g := r.prepareRegistration(k)
 			o := g.source.sibling(k, "two")
-			r.refuseInvalid(o.registerRequest(g.source.file+".missing.metadata.json"), o)
+			r.expectInvalidRejected(o.registerRequest(g.source.file+".missing.metadata.json"), o)
 		}),
 	}
 }

@@ -16,7 +16,7 @@ func uuidRequirement(k rest.Kind) requirement {
 }
 
 // idRequirement is a requirement for a member of the metadata. The updates in change give that member a new value.
-type idRequirement struct{ name, schema, member, change string }
+type idRequirement struct{ name, schema, field, change string }
 
 var idRequirements = []idRequirement{
 	{"last-assigned-field-id", "AssertLastAssignedFieldId", "last-column-id", evolveSchema},
@@ -29,7 +29,7 @@ var idRequirements = []idRequirement{
 // forms returns the requirement for a table after the change.
 func (r idRequirement) forms() requirement {
 	const format = `{"type":"assert-%s",%[1]q:${%s}}`
-	return requirement{fmt.Sprintf(format, r.name, r.member), fmt.Sprintf(format, r.name, "first:"+r.member)}
+	return requirement{fmt.Sprintf(format, r.name, r.field), fmt.Sprintf(format, r.name, "first:"+r.field)}
 }
 
 // requirementCases returns a case in which each requirement is met, and one in which it is not. The cases of
@@ -51,7 +51,7 @@ func metAndUnmet(c commitCase, met, unmet string) []commitCase {
 	c.updates = setProperty
 	a, b := c, c
 	a.id, a.title, a.requirements, a.want = id+"-met", subject+" is met, so the commit is applied", met, hasProperty
-	b.id, b.title, b.requirements, b.refusal = id+"-unmet", subject+" is not met, so the commit returns 409 and changes nothing", unmet, &commitFailed
+	b.id, b.title, b.requirements, b.rejection = id+"-unmet", subject+" is not met, so the commit returns 409 and changes nothing", unmet, &commitFailed
 	return []commitCase{a, b}
 }
 
@@ -76,15 +76,15 @@ func refRequirements() []commitCase {
 			},
 			{
 				id: "assert-ref-null-unmet", title: "asserting a null snapshot ID returns 409 if the branch exists", covers: name, source: source, snapshots: 1,
-				requirements: assertMain(0), updates: join(addSnapshot(2, 0, 2), setMain(2)), refusal: &commitFailed,
+				requirements: assertMain(0), updates: join(addSnapshot(2, 0, 2), setMain(2)), rejection: &commitFailed,
 			},
 			{
 				id: "assert-ref-missing-unmet", title: "asserting a snapshot ID returns 409 if the branch does not exist", covers: name, source: source,
-				requirements: assertMain(1), updates: setProperty, refusal: &commitFailed,
+				requirements: assertMain(1), updates: setProperty, rejection: &commitFailed,
 			},
 			{
 				id: "second-requirement-unmet", title: "a commit returns 409 if only its first requirement is met", source: "response 409",
-				requirements: join(assertUUID(rest.Tables, "${table-uuid}"), unmetRequirement), updates: setProperty, refusal: &commitFailed,
+				requirements: join(assertUUID(rest.Tables, "${table-uuid}"), unmetRequirement), updates: setProperty, rejection: &commitFailed,
 			},
 		})
 }

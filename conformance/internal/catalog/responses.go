@@ -39,8 +39,8 @@ type responseLog struct {
 // caseLog contains an example for each violation that a case reports.
 type caseLog struct {
 	examples map[string]example
-	// isDue is true if a case has left a violation to this case, instead of failing.
-	isDue bool
+	// mustRun is true if a case has left a violation to this case, instead of failing.
+	mustRun bool
 	// controls contains the failed attempts of other cases without their tested difference.
 	controls []attempt
 }
@@ -128,7 +128,7 @@ func (r *caseRun) reportLog(operation, input, name string) {
 	}
 	earlier, _ := r.log.read(name)
 	for i, d := range definitions() {
-		if _, started := r.started.Load(d.Description); d.Operation == operation && !started && !d.isDerived && !earlier.isDue && r.Ctx.Err() == nil {
+		if _, started := r.started.Load(d.Description); d.Operation == operation && !started && !d.isDerived && !earlier.mustRun && r.Ctx.Err() == nil {
 			r.WithChild(strconv.Itoa(i), func(child *runner.Session) { _ = d.runIn(child, r.sharedState) })
 		}
 	}

@@ -60,8 +60,8 @@ func (r *caseRun) purge(o *object) {
 	}
 }
 
-// neighbourCases test how an object affects the namespace and the other objects around it.
-var neighbourCases = []definition{
+// neighborCases test how an object affects the namespace and the other objects around it.
+var neighborCases = []definition{
 	// The spec does not forbid a shared folder, but a removal of orphan files then deletes the data of the other table.
 	newCase("renameTable/own-location", quality, "", "a new table does not share the directory of a renamed table", func(r *caseRun) {
 		o := r.newObject(rest.Tables)

@@ -77,7 +77,7 @@ func commitSamples(k rest.Kind, commits []commitCase) (converted []sample) {
 			},
 		}
 		if c.title != "" {
-			if s.id = ""; c.isInvalid() || c.refusal != nil {
+			if s.id = ""; c.isInvalid() || c.rejection != nil {
 				continue
 			}
 		}
@@ -105,7 +105,7 @@ var namespaceSamples = []sample{
 			return rest.CreateNamespaceRequest(o.ownNamespace(), map[string]string{"conform.old": "1"})
 		},
 		check: func(r *caseRun, o *object, q rest.Request, got rest.Response) {
-			want := ownProperties(rest.AsObject(q.Body)["properties"])
+			want := suiteProperties(rest.AsObject(q.Body)["properties"])
 			if want["conform.old"] != nil && rest.AsObject(bodyOf(got)["properties"])["conform.old"] == nil {
 				r.skipf("the server did not store %s", namespaceProperties)
 			}
@@ -120,7 +120,7 @@ var namespaceSamples = []sample{
 		},
 		check: func(r *caseRun, o *object, q rest.Request, _ rest.Response) {
 			body := rest.AsObject(q.Body)
-			r.expectProperties(o.namespace, changedProperties(members{"conform.old": "1", "conform.kept": "1"}, body["updates"], body["removals"]))
+			r.expectProperties(o.namespace, changedProperties(jsonObject{"conform.old": "1", "conform.kept": "1"}, body["updates"], body["removals"]))
 		},
 	},
 	{
@@ -157,7 +157,7 @@ func creationSamples() []sample {
 		{
 			kind: rest.Views, check: (*caseRun).expectCreated,
 			request: func(o *object) rest.Request {
-				return o.createRequest(o.expand(schemaMember(join(columns, fullColumn)) + `,"view-version":` + viewVersion(1, 0, sparkSQL)))
+				return o.createRequest(o.expand(schemaField(join(columns, fullColumn)) + `,"view-version":` + viewVersion(1, 0, sparkSQL)))
 			},
 		},
 		{

@@ -21,21 +21,21 @@ var scanCases = []definition{
 		r.expectEmptyPlan(r.planEmptyTable(r.newObject(rest.Tables)))
 	}),
 	newCase("planTableScan/two-kinds", should, "", "a scan with both snapshot-id and a snapshot range returns 400", func(r *caseRun) {
-		r.refuse(rest.Post(r.newTableWithSnapshots(2).path()+"/plan", members{"snapshot-id": 2, "start-snapshot-id": 1, "end-snapshot-id": 2}), badRequest)
+		r.expectRejected(rest.Post(r.newTableWithSnapshots(2).path()+"/plan", jsonObject{"snapshot-id": 2, "start-snapshot-id": 1, "end-snapshot-id": 2}), badRequest)
 	}),
 	newCase("fetchPlanningResult/fetch", must, "", "the result of a plan can be fetched", func(r *caseRun) {
 		r.expectEmptyPlan(r.sendForNewPlan(rest.Get))
 	}),
 	newCase("fetchPlanningResult/missing-plan", must, "response 404", "an unknown plan returns 404", func(r *caseRun) {
-		r.refuseUnknownID(rest.Get(r.newObject(rest.Tables).path()+"/plan/"+otherUUID), "PlanId")
+		r.expectUnknownIDRejected(rest.Get(r.newObject(rest.Tables).path()+"/plan/"+otherUUID), "PlanId")
 	}),
 	newCase("cancelPlanning/cancel", must, "", "a plan can be canceled", func(r *caseRun) { r.sendForNewPlan(rest.DeleteRequest) }),
 	// A server without a record of its plans has nothing to release.
 	newCase("cancelPlanning/missing-plan", quality, "response 404", "an unknown plan returns 404", func(r *caseRun) {
-		r.refuseUnknownID(rest.DeleteRequest(r.newObject(rest.Tables).path()+"/plan/"+otherUUID), "PlanId")
+		r.expectUnknownIDRejected(rest.DeleteRequest(r.newObject(rest.Tables).path()+"/plan/"+otherUUID), "PlanId")
 	}),
 	newCase("fetchScanTasks/missing-task", must, "response 404", "an unknown task returns 404", func(r *caseRun) {
-		r.refuseUnknownID(rest.Post(r.newObject(rest.Tables).path()+"/tasks", members{"plan-task": otherUUID}), "PlanTask")
+		r.expectUnknownIDRejected(rest.Post(r.newObject(rest.Tables).path()+"/tasks", jsonObject{"plan-task": otherUUID}), "PlanTask")
 	}),
 	newCase("loadCredentials/load", must, "", "the request either returns a list of credentials or is rejected", func(r *caseRun) {
 		got := r.tryFeature("credential vending for this storage", rest.Get(r.newObject(rest.Tables).path()+"/credentials"))
@@ -51,8 +51,8 @@ var scanCases = []definition{
 	}),
 	// A server may process reports later, or discard them.
 	newCase("reportMetrics/missing-table", quality, "response 404", "a missing table returns 404", func(r *caseRun) {
-		r.refuse(rest.Post(r.newName(rest.Tables).path()+"/metrics", parse(commitReport)), notFound("Table"))
-		r.refuse(rest.Post(r.inMissingNamespace(rest.Tables).path()+"/metrics", parse(commitReport)), notFound("Table", "Namespace"))
+		r.expectRejected(rest.Post(r.newName(rest.Tables).path()+"/metrics", parse(commitReport)), notFound("Table"))
+		r.expectRejected(rest.Post(r.inMissingNamespace(rest.Tables).path()+"/metrics", parse(commitReport)), notFound("Table", "Namespace"))
 	}),
 	newCase("listFunctions/empty", must, "", "an empty namespace returns an empty list", func(r *caseRun) {
 		r.expectNames("the list", r.listAll(rest.Get(rest.NamespacePath(r.newNamespace())+"/functions")))
@@ -61,7 +61,7 @@ var scanCases = []definition{
 
 // planEmptyTable plans a scan. The spec does not define the scan of a table without a snapshot, so a server may refuse it.
 func (r *caseRun) planEmptyTable(o *object) rest.Response {
-	return r.tryFeature("scan planning for a table without snapshots", rest.Post(o.path()+"/plan", members{}))
+	return r.tryFeature("scan planning for a table without snapshots", rest.Post(o.path()+"/plan", jsonObject{}))
 }
 
 func (r *caseRun) expectEmptyPlan(got rest.Response) {
@@ -88,9 +88,9 @@ func (r *caseRun) sendForNewPlan(newRequest func(path string) rest.Request) rest
 	return r.expectSuccess(q, got)
 }
 
-// refuseUnknownID sends a request with an invented ID. IDs are opaque, so the server may also find it malformed.
-func (r *caseRun) refuseUnknownID(q rest.Request, resource string) {
+// expectUnknownIDRejected sends a request with an invented ID. IDs are opaque, so the server may also find it malformed.
+func (r *caseRun) expectUnknownIDRejected(q rest.Request, resource string) {
 	if r.send(q).Status != http.StatusBadRequest {
-		r.refuse(q, notFound(resource))
+		r.expectRejected(q, notFound(resource))
 	}
 }

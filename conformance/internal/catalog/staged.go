@@ -20,7 +20,7 @@ var stagedCases = []definition{
 	// A server may also find the conflict only at the commit.
 	newCase("createTable/staged-exists", quality, "response 409", "staging the name of an existing table returns 409", func(r *caseRun) {
 		o := r.newObject(rest.Tables)
-		r.refuse(o.stageRequest(), alreadyExists, o)
+		r.expectRejected(o.stageRequest(), alreadyExists, o)
 	}),
 	newCase("updateTable/assert-create-met", must, "schema AssertCreate", "a commit creates a staged table", func(r *caseRun) {
 		o := r.stage(r.newName(rest.Tables))
@@ -29,7 +29,7 @@ var stagedCases = []definition{
 	newCase("updateTable/assert-create-unmet", must, "schema AssertCreate", "a staged table's commit returns 409 if the table exists", func(r *caseRun) {
 		o := r.stage(r.newName(rest.Tables))
 		r.tryFeature("creating a table with the name of a staged one", o.createRequest(""))
-		r.refuse(o.stagedCommit(""), refusal{http.StatusConflict, slices.Concat(commitFailed.types, alreadyExists.types), should}, o)
+		r.expectRejected(o.stagedCommit(""), rejection{http.StatusConflict, slices.Concat(commitFailed.types, alreadyExists.types), should}, o)
 	}).covering("assert-create"),
 	newCase("updateTable/assign-uuid", must, "schema AssignUUIDUpdate", "a staged table gets the UUID that its commit assigns", func(r *caseRun) {
 		o := r.stage(r.newName(rest.Tables))

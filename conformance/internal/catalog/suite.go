@@ -73,8 +73,8 @@ var definitions = sync.OnceValue(func() (sorted []definition) {
 		objectCases(rest.Tables), objectCases(rest.Views), renameCases(rest.Tables), renameCases(rest.Views),
 		createTableCases(), stagedCases, createViewCases, loadCases, registerCases(rest.Tables), registerCases(rest.Views), fileCases,
 		requirementCases(), updateCases(), transactionCases, scanCases,
-		missingCases(), pageCases(), nameCases(), concurrencyCases, raceCases, repeatCases, expiryCases,
-		reuseCases(rest.Tables), reuseCases(rest.Views), neighbourCases, evolutionCases(),
+		missingCases(), pageCases(), nameCases(), concurrencyCases, raceCases, retryCases, expiryCases,
+		reuseCases(rest.Tables), reuseCases(rest.Views), neighborCases, evolutionCases(),
 		decoyCases, locationCases, clientCases(), upgradeCases(), columnCases(),
 		listCases(), numberingCases(), sharedNameCases(), engineCases,
 	)
@@ -113,7 +113,7 @@ func Cases() []runner.Case {
 			AfterOthers: JudgesWholeRun(d.ID) || strings.HasPrefix(d.ID, sampleCase),
 			IsDue: func() bool {
 				log, _ := shared.log.read(d.Operation + "/" + d.ID)
-				return log.isDue
+				return log.mustRun
 			},
 			Alone: d.Operation == "listNamespaces" && d.ID == "long-list", // other cases would move entries between its pages
 			Run:   func(s *runner.Session) error { return d.runIn(s, shared) },
@@ -125,9 +125,9 @@ func Cases() []runner.Case {
 // originals returns, for each member that the case omits, the first variant that omits it. A case that is no variant
 // can test more than the omission, so only a variant of its own operation explains its failure.
 func (d definition) originals() (names []string) {
-	for _, member := range d.omits {
+	for _, field := range d.omits {
 		i := slices.IndexFunc(definitions(), func(other definition) bool {
-			return strings.HasPrefix(other.ID, "omit-") && other.omits[0] == member && (other.Operation == d.Operation || strings.HasPrefix(d.ID, "omit-"))
+			return strings.HasPrefix(other.ID, "omit-") && other.omits[0] == field && (other.Operation == d.Operation || strings.HasPrefix(d.ID, "omit-"))
 		})
 		if i >= 0 && definitions()[i].Description != d.Description {
 			names = append(names, definitions()[i].Operation+"/"+definitions()[i].ID)
@@ -136,8 +136,8 @@ func (d definition) originals() (names []string) {
 	return names
 }
 
-// clientHabits are the quality cases whose requests the spec does not allow, although clients send them.
-var clientHabits = []string{"capital-false", "null-members", "no-properties", lateSchema, firstAppend}
+// clientQuirks are the quality cases whose requests the spec does not allow, although clients send them.
+var clientQuirks = []string{"capital-false", "null-members", "no-properties", lateSchema, firstAppend}
 
 func (d definition) runIn(s *runner.Session, shared *sharedState) error {
 	shared.started.Store(d.Description, true)
@@ -148,7 +148,7 @@ func (d definition) runIn(s *runner.Session, shared *sharedState) error {
 		r.end(runner.Transientf("the server throttled or denied the concurrent requests, so they did not race"))
 	}
 	if result := runner.NewResult(d.Level, r.Err); d.Level == quality && result.Harm == runner.RefusedRequest &&
-		slices.Contains(result.Symptoms, "500") && !slices.Contains(clientHabits, d.ID) {
+		slices.Contains(result.Symptoms, "500") && !slices.Contains(clientQuirks, d.ID) {
 		r.Err = runner.ServerErrorf("%s", result.Finding).WithMarkOf(result)
 	}
 	// A remark, a skip or a quality finding must not hide a violation that the case has noted before.

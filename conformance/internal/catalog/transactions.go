@@ -35,35 +35,35 @@ var transactionCases = []definition{
 		a, b := r.newTransactionTables()
 		r.tryFeature("deleting old metadata files", a.commitRequest("", `{"action":"set-properties","updates":`+
 			`{"write.metadata.delete-after-commit.enabled":"true","write.metadata.previous-versions-max":"1"}}`))
-		for _, failing := range []members{b.commitBody(unmetRequirement, setProperty), b.commitBody("", invalidUpdate)} {
+		for _, failing := range []jsonObject{b.commitBody(unmetRequirement, setProperty), b.commitBody("", invalidUpdate)} {
 			r.send(transaction(a.commitBody("", setProperty), failing))
 			r.expectStored(a, a.identity())
 		}
 	}),
 	newCase("commitTransaction/requirement-unmet", must, "response 409", "an unmet requirement returns 409, and no table changes",
-		func(r *caseRun) { r.refuseTransaction(unmetRequirement, setProperty, commitFailed) }),
+		func(r *caseRun) { r.expectTransactionRejected(unmetRequirement, setProperty, commitFailed) }),
 	newCase("commitTransaction/unknown-update", must, "", "an unknown update returns 400, and no table changes",
-		func(r *caseRun) { r.refuseTransaction("", unknownUpdate, badRequest) }),
+		func(r *caseRun) { r.expectTransactionRejected("", unknownUpdate, badRequest) }),
 	newCase("commitTransaction/unknown-requirement", must, "", "an unknown requirement returns 400, and no table changes",
-		func(r *caseRun) { r.refuseTransaction(unknownRequirement, setProperty, badRequest) }),
+		func(r *caseRun) { r.expectTransactionRejected(unknownRequirement, setProperty, badRequest) }),
 	newCase("commitTransaction/invalid-update", should, "", "an invalid update to the last table changes no table", func(r *caseRun) {
 		a, b := r.newTransactionTables()
-		r.refuseInvalid(transaction(a.commitBody("", setProperty), b.commitBody("", invalidUpdate)), a, b)
+		r.expectInvalidRejected(transaction(a.commitBody("", setProperty), b.commitBody("", invalidUpdate)), a, b)
 	}),
 	newCase("commitTransaction/missing-table", must, "response 404", "a missing table returns 404, and no table changes", func(r *caseRun) {
 		a, _ := r.newTransactionTables()
-		r.refuse(transaction(a.commitBody("", setProperty), a.sibling(rest.Tables, "unknown").commitBody("", setProperty)), notFound("Table"), a)
+		r.expectRejected(transaction(a.commitBody("", setProperty), a.sibling(rest.Tables, "unknown").commitBody("", setProperty)), notFound("Table"), a)
 	}),
 	newCase("commitTransaction/no-identifier", should, "schema CommitTransactionRequest", "a change without an identifier returns 400", func(r *caseRun) {
 		a, b := r.newTransactionTables()
 		nameless := b.commitBody("", setProperty)
 		delete(nameless, "identifier")
-		r.refuse(transaction(a.commitBody("", setProperty), nameless), badRequest, a, b)
+		r.expectRejected(transaction(a.commitBody("", setProperty), nameless), badRequest, a, b)
 	}),
 }
 
 func transaction(changes ...any) rest.Request {
-	return rest.Post("/transactions/commit", members{"table-changes": changes})
+	return rest.Post("/transactions/commit", jsonObject{"table-changes": changes})
 }
 
 // setNumbered returns an update that sets the property conform.N.
@@ -83,10 +83,10 @@ func (r *caseRun) newTransactionTables() (a, b *object) {
 	return a, b
 }
 
-// refuseTransaction sends transactions with one correct change and one that the server must refuse. Each table gets
+// expectTransactionRejected sends transactions with one correct change and one that the server must refuse. Each table gets
 // the wrong change once, because a server may process the tables in any order.
-func (r *caseRun) refuseTransaction(requirements, updates string, want refusal) {
+func (r *caseRun) expectTransactionRejected(requirements, updates string, want rejection) {
 	a, b := r.newTransactionTables()
-	r.refuse(transaction(a.commitBody("", setProperty), b.commitBody(requirements, updates)), want, a, b)
-	r.refuse(transaction(a.commitBody(requirements, updates), b.commitBody("", setProperty)), want, a, b)
+	r.expectRejected(transaction(a.commitBody("", setProperty), b.commitBody(requirements, updates)), want, a, b)
+	r.expectRejected(transaction(a.commitBody(requirements, updates), b.commitBody("", setProperty)), want, a, b)
 }

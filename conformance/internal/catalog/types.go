@@ -91,11 +91,11 @@ func typeTrials(format int) (trials []trial[column]) {
 }
 
 func transformTrials(format int) (trials []trial[column]) {
-	add := func(transforms, types string, refusable bool) {
+	add := func(transforms, types string, mayReject bool) {
 		for transform := range strings.FieldsSeq(transforms) {
 			for name := range strings.FieldsSeq(types) {
 				c := column{typeJSON: encode(name), transform: transform}
-				trials = append(trials, trial[column]{c, transform + " of " + name, transform + " on " + name, refusable})
+				trials = append(trials, trial[column]{c, transform + " of " + name, transform + " on " + name, mayReject})
 			}
 		}
 	}
@@ -123,7 +123,7 @@ func columnCases() (cases []definition) {
 		for _, operation := range []string{"create" + kindName(k), commitOperation(k)} {
 			d := newCase(operation+"/"+id, should, source, "the "+string(k)+" keeps "+subject, func(r *caseRun) {
 				r.useFormat(format)
-				next := r.nameSupply(k)
+				next := r.nameGenerator(k)
 				controlCase := operation + "/" + sampleCase + map[string]string{"updateTable": "-add-schema", "replaceView": "-add-view-version"}[operation]
 				testGroups(r, controlCase, [][]trial[column]{trials(cmp.Or(r.format, defaultFormat))}, func(all []column) {
 					r.testColumns(next(len(all) > 0), operation == commitOperation(k), all)
@@ -141,13 +141,13 @@ func columnCases() (cases []definition) {
 }
 
 // testColumns creates an object with further columns, or adds them in a commit.
-func (r *caseRun) testColumns(o *object, inCommit bool, further []column) {
-	if further == nil {
-		further = []column{{typeJSON: `"int"`}} // Java refuses to select the last schema if the commit has added no new one
+func (r *caseRun) testColumns(o *object, inCommit bool, extra []column) {
+	if extra == nil {
+		extra = []column{{typeJSON: `"int"`}} // Java refuses to select the last schema if the commit has added no new one
 	}
 	fields, partitions, order := []string{columns}, []string(nil), []string(nil)
-	lastID := 3 + len(further) // nested fields come after the columns
-	for i, c := range further {
+	lastID := 3 + len(extra) // nested fields come after the columns
+	for i, c := range extra {
 		for strings.Contains(c.typeJSON, "#") {
 			lastID++
 			c.typeJSON = strings.Replace(c.typeJSON, "#", fmt.Sprint(lastID), 1)
@@ -160,7 +160,7 @@ func (r *caseRun) testColumns(o *object, inCommit bool, further []column) {
 			order = append(order, fmt.Sprintf(`{"source-id":%d,"transform":%q,"direction":"asc","null-order":"nulls-first"}`, 4+i, c.transform))
 		}
 	}
-	changes := []string{schemaMember(join(fields...))}
+	changes := []string{schemaField(join(fields...))}
 	updates := []string{strings.Replace(addSchema(fields...), `"last-column-id":4`, fmt.Sprint(`"last-column-id":`, lastID), 1), useLastSchema}
 	if partitions != nil {
 		changes = append(changes, `"partition-spec":{"spec-id":0,"fields":[`+join(partitions...)+`]}`)

@@ -54,7 +54,7 @@ func commonUpdates(unknownLevel runner.Level) []commitCase {
 			want: `{"properties":{"conform.old":null,"conform.new":"1"}}`,
 		},
 		{
-			covers: "set-location", title: "set-location either works or is rejected", source: "schema SetLocationUpdate", level: should, feature: chosenLocations,
+			covers: "set-location", title: "set-location either works or is rejected", source: "schema SetLocationUpdate", level: should, feature: customLocations,
 			updates: `{"action":"set-location","location":"${location}/moved"}`, want: `{"location":"${location}/moved"}`,
 		},
 		{
@@ -63,11 +63,11 @@ func commonUpdates(unknownLevel runner.Level) []commitCase {
 		},
 		{
 			id: "unknown-update", title: "an unknown update returns 400, and nothing changes", level: unknownLevel,
-			updates: join(setProperty, unknownUpdate), refusal: &badRequest,
+			updates: join(setProperty, unknownUpdate), rejection: &badRequest,
 		},
 		{
 			id: "unknown-requirement", title: "an unknown requirement returns 400, and nothing changes", level: unknownLevel,
-			requirements: unknownRequirement, updates: setProperty, refusal: &badRequest,
+			requirements: unknownRequirement, updates: setProperty, rejection: &badRequest,
 		},
 		// The spec addresses this rule to clients.
 		{

@@ -74,7 +74,7 @@ func variantCases(document []byte) (cases []definition) {
 			}
 		}
 		if len(values) > 0 {
-			cases = append(cases, newCase(name("values", subject), should, "", "other valid values are accepted for "+memberNames(values),
+			cases = append(cases, newCase(name("values", subject), should, "", "other valid values are accepted for "+fieldNames(values),
 				func(r *caseRun) { s.test(r, control, values) }).covering(s.covers))
 		}
 		if len(cases) > earlier {
@@ -84,7 +84,7 @@ func variantCases(document []byte) (cases []definition) {
 					r.reportControls(log.controls)
 				} else if !hasRun {
 					r.useFormat(s.format)
-					s.send(r, r.nameSupply(s.kind)(false), nil)
+					s.send(r, r.nameGenerator(s.kind)(false), nil)
 				}
 			}).covering(s.covers))
 		}
@@ -92,7 +92,7 @@ func variantCases(document []byte) (cases []definition) {
 	return cases
 }
 
-func memberNames(variants []variant.Variant) string {
+func fieldNames(variants []variant.Variant) string {
 	names := rest.Map(variants, func(v variant.Variant) string { return v.Member })
 	return strings.Join(slices.Compact(slices.Sorted(slices.Values(names))), ", ")
 }
@@ -114,7 +114,7 @@ func (s sample) test(r *caseRun, controlCase string, variants []variant.Variant)
 		groups = append(groups, trials)
 	}
 	r.useFormat(s.format)
-	next := r.nameSupply(s.kind)
+	next := r.nameGenerator(s.kind)
 	testGroups(r, controlCase, groups, func(changes []variant.Variant) {
 		if s.send(r, next(len(changes) > 0), changes); r.Err == nil {
 			r.log.update(controlCase, func(*caseLog) {})
@@ -122,9 +122,9 @@ func (s sample) test(r *caseRun, controlCase string, variants []variant.Variant)
 	})
 }
 
-// nameSupply returns a function that gives unused names in one new namespace. The name tells the reader of a report
+// nameGenerator returns a function that gives unused names in one new namespace. The name tells the reader of a report
 // whether the object is for a variant, or for the unchanged sample.
-func (r *caseRun) nameSupply(k rest.Kind) func(isVariant bool) *object {
+func (r *caseRun) nameGenerator(k rest.Kind) func(isVariant bool) *object {
 	first, n := r.newName(k), 0
 	return func(isVariant bool) *object {
 		if n++; isVariant {
@@ -165,17 +165,17 @@ func (s sample) send(r *caseRun, o *object, changes []variant.Variant) {
 }
 
 // partsOf returns a copy of a request in the form of variant.Sample.Request.
-func partsOf(q rest.Request) members {
-	query := members{}
+func partsOf(q rest.Request) jsonObject {
+	query := jsonObject{}
 	parameters, _ := url.ParseQuery(q.Query) // the samples have valid queries
 	for name := range parameters {
 		query[name] = parameters.Get(name)
 	}
-	return members{variant.Body: rest.DecodeJSON(q.EncodedBody()), variant.Query: query, variant.Header: members{}}
+	return jsonObject{variant.Body: rest.DecodeJSON(q.EncodedBody()), variant.Query: query, variant.Header: jsonObject{}}
 }
 
 // withParts is the inverse of partsOf.
-func withParts(q rest.Request, parts members) rest.Request {
+func withParts(q rest.Request, parts jsonObject) rest.Request {
 	text := func(value any) string {
 		if list, ok := value.([]any); ok {
 			return strings.Join(asStrings(list), ",")

@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	// disconnectShare is the inverse of the share of first attempts whose response the client does not wait for.
-	disconnectShare = 5
+	// disconnectEvery is the inverse of the share of first attempts whose response the client does not wait for.
+	disconnectEvery = 5
 	// lateRetryDelay is the number of steps after which a client sends a request again, as a slow network would.
 	lateRetryDelay = 4
 	// maxServerErrors is the number of attempts with a 500 after which the outcome stays unknown.
@@ -45,15 +45,15 @@ func (r *run) newMutation(s workload.Step, mark string) *mutation {
 			r.session.TrackNamespace(r.requests.Prefix + s.Object)
 		}
 	}
-	effects := []effect{{path: path(s.Object), kind: marks, state: state{true, mark, workload.NoSnapshot}}}
+	effects := []effect{{path: path(s.Object), kind: opMark, state: state{true, mark, workload.NoSnapshot}}}
 	switch {
 	case s.Creates():
-		effects[0].kind = creates
+		effects[0].kind = opCreate
 	case s.Drops():
-		effects[0].kind = drops
+		effects[0].kind = opDrop
 	case s.To != "":
-		effects[0].kind = drops
-		effects = append(effects, effect{path: path(s.To), kind: creates, state: state{true, anyMark, workload.NoSnapshot}})
+		effects[0].kind = opDrop
+		effects = append(effects, effect{path: path(s.To), kind: opCreate, state: state{true, anyMark, workload.NoSnapshot}})
 	}
 	return &mutation{request: convert(r.requests.Of(s, mark)), effects: effects}
 }
@@ -84,7 +84,7 @@ func (c *client) work(active context.Context, plan *workload.Plan) {
 		if c.useKeys && s.Operation != "createView" { // the spec declares no key there
 			m.keys = []string{uuid.Must(uuid.NewV7()).String()}
 		}
-		if c.send(m, s.Number%disconnectShare == 0) {
+		if c.send(m, s.Number%disconnectEvery == 0) {
 			c.readObjects(m)
 		}
 		c.sendLateRetry()
@@ -111,7 +111,7 @@ func (c *client) build(s workload.Step, mark string) *mutation {
 			return nil
 		}
 		commits = append(commits, c.requests.Append(table, &loaded.Metadata, mark))
-		m.effects = append(m.effects, effect{path, appends, state{true, mark, workload.SnapshotID(mark)}, loaded.Metadata.CurrentID()})
+		m.effects = append(m.effects, effect{path, opAppend, state{true, mark, workload.SnapshotID(mark)}, loaded.Metadata.CurrentID()})
 	}
 	if m.request = convert(workload.Post(m.effects[0].path, "%s", commits[0])); s.Tables != nil {
 		m.request = convert(workload.Post("/v1/transactions/commit", `{"table-changes":[%s]}`, strings.Join(commits, ",")))

@@ -35,12 +35,12 @@ type state struct {
 type kind int
 
 const (
-	keeps kind = iota // a refused request or a late retry, which only the report needs
-	reads
-	creates
-	marks
-	appends
-	drops
+	opNone kind = iota // a refused request or a late retry, which only the report needs
+	opRead
+	opCreate
+	opMark
+	opAppend
+	opDrop
 )
 
 // effect is the meaning of a request for one object.
@@ -55,7 +55,7 @@ type effect struct {
 func withoutChange(effects []effect) []effect {
 	effects = slices.Clone(effects)
 	for i := range effects {
-		effects[i].kind = keeps
+		effects[i].kind = opNone
 	}
 	return effects
 }
@@ -63,16 +63,16 @@ func withoutChange(effects []effect) []effect {
 // apply returns whether the effect is possible in a state, and the state after it.
 func (e effect) apply(s state) (bool, state) {
 	switch e.kind {
-	case reads:
+	case opRead:
 		matches := s.mark == e.state.mark || s.mark == anyMark || e.state.mark == anyMark
 		return matches && s.exists == e.state.exists && s.snapshot == e.state.snapshot, e.state
-	case creates:
+	case opCreate:
 		return !s.exists, e.state
-	case marks:
+	case opMark:
 		return s.exists, state{true, e.state.mark, s.snapshot}
-	case appends:
+	case opAppend:
 		return s.exists && s.snapshot == e.base, e.state
-	case drops:
+	case opDrop:
 		return true, state{} // the success of a needless drop harms nobody
 	default:
 		return true, s
@@ -149,7 +149,7 @@ func (h *history) check(ctx context.Context) (calls []rest.Call, err error) {
 func checkUntil(events []event, now int64) porcupine.CheckResult {
 	seen := map[string]bool{}
 	for _, e := range events {
-		seen[e.state.mark] = seen[e.state.mark] || e.kind == reads
+		seen[e.state.mark] = seen[e.state.mark] || e.kind == opRead
 	}
 	var operations []porcupine.Operation
 	for _, e := range events {
@@ -157,8 +157,8 @@ func checkUntil(events []event, now int64) porcupine.CheckResult {
 			e.end = never
 		}
 		// Each open event can double the search. It is needless if it cannot explain any response.
-		isNeedless := e.kind == keeps || e.end == never && (e.kind == reads || e.kind == marks && !seen[e.state.mark])
-		if e.start <= now && !isNeedless {
+		irrelevant := e.kind == opNone || e.end == never && (e.kind == opRead || e.kind == opMark && !seen[e.state.mark])
+		if e.start <= now && !irrelevant {
 			operations = append(operations, porcupine.Operation{Input: e, Call: e.start, Return: e.end})
 		}
 	}
@@ -174,14 +174,14 @@ func explain(events []event) (calls []rest.Call, err error) {
 		if j == 0 || j > i-shownEvents {
 			calls = append(calls, e.calls...)
 		}
-		if j < i && e.kind != reads && e.kind != keeps {
+		if j < i && e.kind != opRead && e.kind != opNone {
 			last = e.calls[0].Request.Operation().ID + " " + e.state.mark
 		}
 	}
 	e := events[i]
 	call := e.calls[len(e.calls)-1]
 	text := fmt.Sprintf("%s %s succeeded, although it conflicted with an earlier change", call.Request.Operation().ID, e.state.mark)
-	if e.kind == reads {
+	if e.kind == opRead {
 		text = "a read returned 404"
 		if e.state.exists {
 			text = fmt.Sprintf("a read returned the state written by request %q, at snapshot %d", e.state.mark, e.state.snapshot)

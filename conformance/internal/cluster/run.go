@@ -156,7 +156,7 @@ func (r *run) read(send func(rest.Request, rest.SendOptions) rest.Response, node
 	default:
 		found.mark = anyMark
 	}
-	r.history.add([]effect{{path: path, kind: reads, state: found}}, start, true, call)
+	r.history.add([]effect{{path: path, kind: opRead, state: found}}, start, true, call)
 	return got
 }
 

@@ -27,13 +27,13 @@ func (s *step) sent(actions ...string) []object {
 	return slices.DeleteFunc(slices.Clone(s.updates), func(update object) bool { return !slices.Contains(actions, update.text("action")) })
 }
 
-// names reports whether an update with one of the actions has the value in a member: as the member itself, as an element
+// mentions reports whether an update with one of the actions has the value in a member: as the member itself, as an element
 // of it, as a key of it, or as its snapshot-id.
-func (s *step) names(value string, actions ...string) bool {
+func (s *step) mentions(value string, actions ...string) bool {
 	for _, update := range s.sent(actions...) {
-		for _, member := range update {
-			list, _ := member.([]any)
-			if asText(member) == value || asObject(member).has(value) || asObject(member).text("snapshot-id") == value ||
+		for _, field := range update {
+			list, _ := field.([]any)
+			if asText(field) == value || asObject(field).has(value) || asObject(field).text("snapshot-id") == value ||
 				slices.ContainsFunc(list, func(element any) bool { return asText(element) == value }) {
 				return true
 			}
@@ -45,25 +45,25 @@ func (s *step) names(value string, actions ...string) bool {
 // isNew reports whether the step has added the item with an ID.
 func (s *step) isNew(c collection, id string) bool { return s.before.find(c, id) == nil }
 
-// checkKept reports a member that has changed, although no update has one of the actions.
-func (f *findings) checkKept(s *step, level runner.Level, source, member string, actions ...string) {
-	if was, is := s.before.text(member), s.after.text(member); was != "" && was != is && len(s.sent(actions...)) == 0 {
-		f.addRulef(level, source, member, "has-changed-from",
+// checkUnchanged reports a member that has changed, although no update has one of the actions.
+func (f *findings) checkUnchanged(s *step, level runner.Level, source, field string, actions ...string) {
+	if was, is := s.before.text(field), s.after.text(field); was != "" && was != is && len(s.sent(actions...)) == 0 {
+		f.addRulef(level, source, field, "has-changed-from",
 			"changed from %.200q to %.200q without an update", was, is)
 	}
 }
 
 // checkItems checks that an ID keeps its meaning, and that only an update adds an item.
 func (f *findings) checkItems(s *step, level runner.Level, c collection) {
-	if !s.before.has(c.member) {
+	if !s.before.has(c.field) {
 		return // format 1 may omit the list
 	}
-	for i, item := range s.after.list(c.member) {
+	for i, item := range s.after.list(c.field) {
 		id := item.text(c.id)
 		old := s.before.find(c, id)
 		if old == nil {
 			if isUnsorted := c == orders && id == "0"; len(s.sent(c.add)) == 0 && !isUnsorted {
-				f.addRulef(runner.Should, c.source, at(c.member, i), "is-new-but",
+				f.addRulef(runner.Should, c.source, at(c.field, i), "is-new-but",
 					"was added without an update")
 			}
 			continue
@@ -72,8 +72,8 @@ func (f *findings) checkItems(s *step, level runner.Level, c collection) {
 		if old.number("sequence-number") == 0 && item.number("sequence-number") == 0 {
 			defaults = []string{"sequence-number"} // an upgrade may write the default of format 1
 		}
-		if difference := rest.JSONDifference("", old.without(defaults...), item.without(defaults...)); difference != "" && !s.names(id, c.remove) {
-			f.addRulef(level, c.source, at(c.member, i), "keeps-the-but",
+		if difference := rest.JSONDifference("", old.without(defaults...), item.without(defaults...)); difference != "" && !s.mentions(id, c.remove) {
+			f.addRulef(level, c.source, at(c.field, i), "keeps-the-but",
 				"kept %s %s, but its content changed at %s", c.id, id, difference)
 		}
 	}
@@ -82,7 +82,7 @@ func (f *findings) checkItems(s *step, level runner.Level, c collection) {
 // checkProperties reports a property that the step has removed without an update. The value of a server's own property may change.
 func (f *findings) checkProperties(s *step, source string) {
 	for _, key := range slices.Sorted(maps.Keys(s.before.child("properties"))) {
-		if !s.after.child("properties").has(key) && !s.names(key, "remove-properties") {
+		if !s.after.child("properties").has(key) && !s.mentions(key, "remove-properties") {
 			f.addRulef(runner.Quality, source, "properties/"+jsonread.EscapePointerToken(key), "is-gone-but",
 				"was removed without an update")
 		}
@@ -95,19 +95,19 @@ func (s *step) hasChanged() bool {
 	if len(s.updates) == 0 {
 		return false
 	}
-	for _, member := range []string{"format-version", "location", "current-schema-id", "default-spec-id", "default-sort-order-id", "current-version-id"} {
-		if s.before.text(member) != s.after.text(member) {
+	for _, field := range []string{"format-version", "location", "current-schema-id", "default-spec-id", "default-sort-order-id", "current-version-id"} {
+		if s.before.text(field) != s.after.text(field) {
 			return true
 		}
 	}
 	for _, c := range append([]collection{schemas, specs, orders, snapshots, versions}, statisticsFiles...) {
-		if len(s.sent(c.add, c.remove)) > 0 && len(s.before.list(c.member)) != len(s.after.list(c.member)) {
+		if len(s.sent(c.add, c.remove)) > 0 && len(s.before.list(c.field)) != len(s.after.list(c.field)) {
 			return true
 		}
 	}
 	was, is := s.before.child("properties"), s.after.child("properties")
 	for _, key := range slices.Concat(slices.Collect(maps.Keys(was)), slices.Collect(maps.Keys(is))) {
-		if was.text(key) != is.text(key) && s.names(key, "set-properties", "remove-properties") {
+		if was.text(key) != is.text(key) && s.mentions(key, "set-properties", "remove-properties") {
 			return true
 		}
 	}

@@ -59,31 +59,31 @@ func asText(value any) string {
 	return text
 }
 
-func (o object) has(member string) bool { return o[member] != nil }
+func (o object) has(field string) bool { return o[field] != nil }
 
-func (o object) child(member string) object { return asObject(o[member]) }
+func (o object) child(field string) object { return asObject(o[field]) }
 
-func (o object) text(member string) string { return asText(o[member]) }
+func (o object) text(field string) string { return asText(o[field]) }
 
-func (o object) number(member string) int64 {
-	n, _ := strconv.ParseInt(o.text(member), 10, 64)
+func (o object) number(field string) int64 {
+	n, _ := strconv.ParseInt(o.text(field), 10, 64)
 	return n
 }
 
 func (o object) time() int64 { return o.number("timestamp-ms") }
 
-func (o object) list(member string) (objects []object) {
-	for _, value := range rest.AsList(o[member]) {
+func (o object) list(field string) (objects []object) {
+	for _, value := range rest.AsList(o[field]) {
 		objects = append(objects, asObject(value))
 	}
 	return objects
 }
 
 // without returns the JSON object without some members, in the form that rest.JSONDifference compares.
-func (o object) without(members ...string) map[string]any {
+func (o object) without(fields ...string) map[string]any {
 	kept := map[string]any{}
 	for name, value := range o {
-		if list, isList := value.([]any); !slices.Contains(members, name) && (!isList || len(list) > 0) {
+		if list, isList := value.([]any); !slices.Contains(fields, name) && (!isList || len(list) > 0) {
 			kept[name] = value
 		}
 	}
@@ -94,7 +94,7 @@ func equal(a, b any) bool { return rest.JSONDifference("", a, b) == "" }
 
 // collection is a list in the metadata whose items have IDs.
 type collection struct {
-	member, id, source string
+	field, id, source string
 	// add and remove are the actions of the updates that add and remove items.
 	add, remove string
 }
@@ -117,7 +117,7 @@ var (
 
 // find returns the item with an ID, or nil.
 func (d *Document) find(c collection, id string) object {
-	for _, item := range rest.AsList(d.object[c.member]) {
+	for _, item := range rest.AsList(d.object[c.field]) {
 		if asObject(item).text(c.id) == id {
 			return asObject(item)
 		}
@@ -125,22 +125,22 @@ func (d *Document) find(c collection, id string) object {
 	return nil
 }
 
-func at(member string, index int) string { return fmt.Sprint(member, "/", index) }
+func at(field string, index int) string { return fmt.Sprint(field, "/", index) }
 
 // require reports the members that an object lacks. The path is empty or ends with a slash.
-func (f *findings) require(level runner.Level, source, path string, o object, members string) {
-	for member := range strings.FieldsSeq(members) {
-		if !o.has(member) {
-			f.addf(level, source, path+member, "is required, but was missing")
+func (f *findings) require(level runner.Level, source, path string, o object, fields string) {
+	for field := range strings.FieldsSeq(fields) {
+		if !o.has(field) {
+			f.addf(level, source, path+field, "is required, but was missing")
 		}
 	}
 }
 
 func (f *findings) checkUniqueIDs(level runner.Level, d *Document, c collection) {
 	seen := map[string]bool{}
-	for i, item := range d.list(c.member) {
+	for i, item := range d.list(c.field) {
 		if id := item.text(c.id); seen[id] {
-			f.addf(level, c.source, at(c.member, i), "had duplicate %s %q", c.id, id)
+			f.addf(level, c.source, at(c.field, i), "had duplicate %s %q", c.id, id)
 		}
 		seen[item.text(c.id)] = true
 	}
@@ -149,7 +149,7 @@ func (f *findings) checkUniqueIDs(level runner.Level, d *Document, c collection)
 // checkExists reports an ID that no item of a collection has.
 func (f *findings) checkExists(source, path, id string, d *Document, c collection) {
 	if id != "" && d.find(c, id) == nil {
-		f.addf(runner.Must, source, path, "was %s, but %s had no entry with that ID", id, c.member)
+		f.addf(runner.Must, source, path, "was %s, but %s had no entry with that ID", id, c.field)
 	}
 }
 
@@ -167,17 +167,17 @@ func columnIDs(dataType object) (ids []int64) {
 }
 
 func (f *findings) checkUniqueColumns(d *Document) {
-	for i, schema := range d.list(schemas.member) {
+	for i, schema := range d.list(schemas.field) {
 		ids := slices.Sorted(slices.Values(columnIDs(schema)))
 		if len(slices.Compact(slices.Clone(ids))) < len(ids) {
-			f.addf(runner.Must, nestedTypes, at(schemas.member, i), "had duplicate column IDs among %v", ids)
+			f.addf(runner.Must, nestedTypes, at(schemas.field, i), "had duplicate column IDs among %v", ids)
 		}
 	}
 }
 
-// checkUnit reports a time of the server that cannot be in milliseconds since 1970. The limits, the years 2001 and
+// checkEpochMillis reports a time of the server that cannot be in milliseconds since 1970. The limits, the years 2001 and
 // 2286, need no clock. The server may have copied a time that a client has chosen for an item.
-func (f *findings) checkUnit(source, path string, time int64, items []object) {
+func (f *findings) checkEpochMillis(source, path string, time int64, items []object) {
 	if (time < 1e12 || time > 1e13) && !hasTime(items, time) {
 		f.addf(runner.Must, source, path, "was %d, which is not a plausible timestamp in epoch milliseconds", time)
 	}

@@ -64,16 +64,16 @@ func (v Violation) String() string { return fmt.Sprintf("%s %s (%s)", v.Pointer,
 // is the optional schema ID of a snapshot.
 func (v Violation) Harm() runner.Harm {
 	isSchemaID := v.Symptom == runner.At+"/snapshots/0/schema-id"
-	if v.Level == runner.Quality || isSchemaID || slices.Contains(slices.Concat(OwnCases["updateTable"], OwnCases["replaceView"]), v.member()) {
+	if v.Level == runner.Quality || isSchemaID || slices.Contains(slices.Concat(OwnCases["updateTable"], OwnCases["replaceView"]), v.field()) {
 		return runner.WrongDetail
 	}
 	return runner.WrongData
 }
 
-// member returns the member of the metadata, or of the response, that breaks the rule.
-func (v Violation) member() string {
-	member, _, _ := strings.Cut(strings.TrimPrefix(v.Pointer[1:], "metadata/"), "/")
-	return member
+// field returns the field of the metadata, or of the response, that breaks the rule.
+func (v Violation) field() string {
+	field, _, _ := strings.Cut(strings.TrimPrefix(v.Pointer[1:], "metadata/"), "/")
+	return field
 }
 
 // findings collects violations.
@@ -108,12 +108,12 @@ func (f *findings) assignCases(d *Document, isChange bool) []Violation {
 			v.Case, v.Symptom = load+"/"+CaseID, indexes.ReplaceAllString(v.Pointer, "/0")
 			continue
 		}
-		member := v.member()
+		field := v.field()
 		if !strings.HasPrefix(v.Symptom, runner.At) {
-			v.Symptom = member + v.Symptom
+			v.Symptom = field + v.Symptom
 		}
-		if v.Case = commit + "/" + CaseID; slices.Contains(OwnCases[commit], member) {
-			v.Case += "-" + member
+		if v.Case = commit + "/" + CaseID; slices.Contains(OwnCases[commit], field) {
+			v.Case += "-" + field
 		}
 	}
 	slices.SortStableFunc(*f, func(a, b Violation) int { return b.Level.Rank() - a.Level.Rank() })

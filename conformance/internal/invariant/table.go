@@ -9,8 +9,8 @@ import (
 )
 
 func (f *findings) checkTable(d *Document) {
-	f.checkMembersOfFormat(d)
-	f.checkDeprecatedMembers(d)
+	f.checkRequiredFields(d)
+	f.checkDeprecatedFields(d)
 	for _, c := range []collection{schemas, specs, orders, snapshots, keys} {
 		f.checkUniqueIDs(runner.Must, d, c)
 	}
@@ -25,7 +25,7 @@ func (f *findings) checkTable(d *Document) {
 	}
 }
 
-func (f *findings) checkMembersOfFormat(d *Document) {
+func (f *findings) checkRequiredFields(d *Document) {
 	required, ofSnapshots := "format-version last-updated-ms last-column-id", "snapshot-id timestamp-ms"
 	if d.format() <= 3 {
 		required += " location"
@@ -39,8 +39,8 @@ func (f *findings) checkMembersOfFormat(d *Document) {
 	}
 	f.require(runner.Must, tableFields, "", d.object, required)
 	// An upgraded table keeps snapshots that lack the members of its new format.
-	for i, snapshot := range d.list(snapshots.member) {
-		f.require(runner.Must, snapshotFields, at(snapshots.member, i)+"/", snapshot, ofSnapshots)
+	for i, snapshot := range d.list(snapshots.field) {
+		f.require(runner.Must, snapshotFields, at(snapshots.field, i)+"/", snapshot, ofSnapshots)
 	}
 	if d.format() == 1 && d.has("last-sequence-number") {
 		level := runner.Should
@@ -51,12 +51,12 @@ func (f *findings) checkMembersOfFormat(d *Document) {
 	}
 }
 
-// checkDeprecatedMembers checks the copies of the current schema and spec, which readers of format 1 use.
-func (f *findings) checkDeprecatedMembers(d *Document) {
+// checkDeprecatedFields checks the copies of the current schema and spec, which readers of format 1 use.
+func (f *findings) checkDeprecatedFields(d *Document) {
 	if d.format() != 1 {
-		for _, member := range []string{"schema", "partition-spec"} {
-			if d.has(member) {
-				f.addf(runner.Should, formatChanges, member, "was present, but should be omitted in v%d", d.format())
+		for _, field := range []string{"schema", "partition-spec"} {
+			if d.has(field) {
+				f.addf(runner.Should, formatChanges, field, "was present, but should be omitted in v%d", d.format())
 			}
 		}
 		return
@@ -75,24 +75,24 @@ func (f *findings) checkDeprecatedMembers(d *Document) {
 func areEquivalent(a, b []object) bool { return slices.EqualFunc(a, b, isEquivalentField) }
 
 func isEquivalentField(a, b object) bool {
-	return a.text("name") == b.text("name") && hasSameValues(a, b)
+	return a.text("name") == b.text("name") && sameSourceAndTransform(a, b)
 }
 
-func hasSameValues(a, b object) bool {
+func sameSourceAndTransform(a, b object) bool {
 	return a.text("source-id") == b.text("source-id") && equal(a["source-ids"], b["source-ids"]) && a.text("transform") == b.text("transform")
 }
 
 // currentIDs contains the members that select an item of a collection.
 var currentIDs = []struct {
-	member string
+	idField string
 	collection
 }{{"current-schema-id", schemas}, {"default-spec-id", specs}, {"default-sort-order-id", orders}}
 
 func (f *findings) checkCurrentIDs(d *Document) {
 	for _, current := range currentIDs {
-		id := d.text(current.member)
-		if isUnsorted := current.collection == orders && id == "0"; d.has(current.collection.member) && !isUnsorted {
-			f.checkExists(tableFields, current.member, id, d, current.collection)
+		id := d.text(current.idField)
+		if isUnsorted := current.collection == orders && id == "0"; d.has(current.collection.field) && !isUnsorted {
+			f.checkExists(tableFields, current.idField, id, d, current.collection)
 		}
 	}
 	f.checkExists(tableFields, "current-snapshot-id", d.currentSnapshot(), d, snapshots)
@@ -100,24 +100,24 @@ func (f *findings) checkCurrentIDs(d *Document) {
 
 // checkLayouts checks the partition specs and sort orders.
 func (f *findings) checkLayouts(d *Document) {
-	for i, order := range d.list(orders.member) {
+	for i, order := range d.list(orders.field) {
 		if (order.text(orders.id) == "0") != (len(order.list("fields")) == 0) {
-			f.addf(runner.Must, sorting, at(orders.member, i), "had ID %s and a field count of %d, but ID 0 and only ID 0 means unsorted", order.text(orders.id), len(order.list("fields")))
+			f.addf(runner.Must, sorting, at(orders.field, i), "had ID %s and a field count of %d, but ID 0 and only ID 0 means unsorted", order.text(orders.id), len(order.list("fields")))
 		}
 	}
 	schema := d.find(schemas, d.text("current-schema-id"))
 	for _, current := range currentIDs[1:] {
-		for _, field := range d.find(current.collection, d.text(current.member)).list("fields") {
+		for _, field := range d.find(current.collection, d.text(current.idField)).list("fields") {
 			if schema != nil && field.has("source-id") && field.text("transform") != "void" && !slices.Contains(columnIDs(schema), field.number("source-id")) {
-				f.addf(runner.Must, current.source, current.member, "used source column %s, which was not in the current schema", field.text("source-id"))
+				f.addf(runner.Must, current.source, current.idField, "used source column %s, which was not in the current schema", field.text("source-id"))
 			}
 		}
 	}
-	for i, spec := range d.list(specs.member) {
+	for i, spec := range d.list(specs.field) {
 		seen := map[string]bool{}
 		for _, field := range spec.list("fields") {
 			if id := field.text("field-id"); id != "" && seen[id] {
-				f.addf(runner.Must, partitioning, at(specs.member, i), "had duplicate partition field ID %s", id)
+				f.addf(runner.Must, partitioning, at(specs.field, i), "had duplicate partition field ID %s", id)
 			}
 			seen[field.text("field-id")] = true
 		}
@@ -127,15 +127,15 @@ func (f *findings) checkLayouts(d *Document) {
 // checkCounters checks that each counter covers the values in use. Otherwise the next writer would assign one again.
 func (f *findings) checkCounters(d *Document) {
 	used := map[string][]int64{"last-column-id": columnIDs(d.child("schema"))}
-	for _, schema := range d.list(schemas.member) {
+	for _, schema := range d.list(schemas.field) {
 		used["last-column-id"] = append(used["last-column-id"], columnIDs(schema)...)
 	}
-	for _, spec := range d.list(specs.member) {
+	for _, spec := range d.list(specs.field) {
 		for _, field := range spec.list("fields") {
 			used["last-partition-id"] = append(used["last-partition-id"], field.number("field-id"))
 		}
 	}
-	for _, snapshot := range d.list(snapshots.member) {
+	for _, snapshot := range d.list(snapshots.field) {
 		used["last-sequence-number"] = append(used["last-sequence-number"], snapshot.number("sequence-number"))
 		if snapshot.has("first-row-id") {
 			used["next-row-id"] = append(used["next-row-id"], snapshot.number("first-row-id")+snapshot.number("added-rows"))

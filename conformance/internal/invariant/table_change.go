@@ -19,24 +19,24 @@ var counters = [][2]string{
 }
 
 func (f *findings) checkTableChange(s *step) {
-	f.checkKept(s, runner.Must, tableFields, "table-uuid", "assign-uuid")
+	f.checkUnchanged(s, runner.Must, tableFields, "table-uuid", "assign-uuid")
 	for _, counter := range counters {
-		member, action := counter[0], counter[1]
-		if was, is := s.before.number(member), s.after.number(member); is < was {
-			f.addRulef(runner.Must, tableFields, member, "has-decreased-from",
+		field, action := counter[0], counter[1]
+		if was, is := s.before.number(field), s.after.number(field); is < was {
+			f.addRulef(runner.Must, tableFields, field, "has-decreased-from",
 				"decreased from %d to %d", was, is)
 		} else {
-			f.checkKept(s, runner.Should, tableFields, member, action, "upgrade-format-version")
+			f.checkUnchanged(s, runner.Should, tableFields, field, action, "upgrade-format-version")
 		}
 	}
 	if s.before.format() < 3 && s.after.number("next-row-id") != 0 && len(s.sent(snapshots.add)) == 0 {
 		f.addRulef(runner.Should, upgradedLineage, "next-row-id", "is-after-the",
 			"was %d after the upgrade; expected 0", s.after.number("next-row-id"))
 	}
-	f.checkKept(s, runner.Should, tableFields, "location", "set-location")
-	f.checkKept(s, runner.Should, tableFields, "current-schema-id", "set-current-schema")
-	f.checkKept(s, runner.Should, tableFields, "default-spec-id", "set-default-spec")
-	f.checkKept(s, runner.Should, tableFields, "default-sort-order-id", "set-default-sort-order")
+	f.checkUnchanged(s, runner.Should, tableFields, "location", "set-location")
+	f.checkUnchanged(s, runner.Should, tableFields, "current-schema-id", "set-current-schema")
+	f.checkUnchanged(s, runner.Should, tableFields, "default-spec-id", "set-default-spec")
+	f.checkUnchanged(s, runner.Should, tableFields, "default-sort-order-id", "set-default-sort-order")
 	for _, c := range []collection{schemas, specs, orders, snapshots, keys} {
 		f.checkItems(s, runner.Should, c)
 		f.checkRemovedItems(s, c)
@@ -58,12 +58,12 @@ func (f *findings) checkTableChange(s *step) {
 // of the remaining snapshots can refer to each schema, spec, sort order and key.
 func (f *findings) checkRemovedItems(s *step, c collection) {
 	level := runner.Should
-	if c == snapshots || len(s.after.list(snapshots.member)) == 0 {
+	if c == snapshots || len(s.after.list(snapshots.field)) == 0 {
 		level = runner.Quality
 	}
-	for _, item := range s.before.list(c.member) {
-		if id := item.text(c.id); s.after.find(c, id) == nil && !s.names(id, c.remove) && (c != orders || id != "0") {
-			f.addRulef(level, c.source, c.member, "no-longer-has",
+	for _, item := range s.before.list(c.field) {
+		if id := item.text(c.id); s.after.find(c, id) == nil && !s.mentions(id, c.remove) && (c != orders || id != "0") {
+			f.addRulef(level, c.source, c.field, "no-longer-has",
 				"lost the entry with %s %s without an update", c.id, id)
 		}
 	}
@@ -72,19 +72,19 @@ func (f *findings) checkRemovedItems(s *step, c collection) {
 // checkNewSpecs checks that a new partition spec reuses IDs. The rules address writers, so they only imply that a server,
 // which assigns the IDs, follows them.
 func (f *findings) checkNewSpecs(s *step) {
-	for i, spec := range s.after.list(specs.member) {
+	for i, spec := range s.after.list(specs.field) {
 		if !s.isNew(specs, spec.text(specs.id)) {
 			continue
 		}
-		for _, old := range s.before.list(specs.member) {
+		for _, old := range s.before.list(specs.field) {
 			if s.after.find(specs, old.text(specs.id)) == nil {
 				continue
 			}
 			if areEquivalent(old.list("fields"), spec.list("fields")) {
-				f.addRulef(runner.Should, partitioning, at(specs.member, i), "is-new-but",
+				f.addRulef(runner.Should, partitioning, at(specs.field, i), "is-new-but",
 					"was added, although it is equivalent to spec %s", old.text(specs.id))
 			} else if s.before.format() >= 2 {
-				f.checkPartitionIDs(at(specs.member, i), spec, old)
+				f.checkPartitionIDs(at(specs.field, i), spec, old)
 			}
 		}
 	}
@@ -96,7 +96,7 @@ func (f *findings) checkPartitionIDs(path string, spec, old object) {
 			isSameID := field.text("field-id") == other.text("field-id")
 			// Format 1 drops a field by giving it the transform void.
 			isDropped := field.text("transform") == "void" || other.text("transform") == "void"
-			if !isDropped && (isSameID && !hasSameValues(field, other) || !isSameID && isEquivalentField(field, other)) {
+			if !isDropped && (isSameID && !sameSourceAndTransform(field, other) || !isSameID && isEquivalentField(field, other)) {
 				f.addRulef(runner.Should, partitioning, at(path+"/fields", i), "is-but-the",
 					"was %s, but spec %s had %s; partition fields must share an ID exactly if they are equivalent",
 					rest.EncodeJSON(field), old.text(specs.id), rest.EncodeJSON(other))
@@ -108,12 +108,12 @@ func (f *findings) checkPartitionIDs(path string, spec, old object) {
 // checkNewDuplicates reports a new schema or sort order that equals an old one.
 func (f *findings) checkNewDuplicates(s *step) {
 	for _, c := range []collection{schemas, orders} {
-		for i, item := range s.after.list(c.member) {
+		for i, item := range s.after.list(c.field) {
 			isEqual := func(old object) bool {
 				return s.after.find(c, old.text(c.id)) != nil && equal(old.without(c.id), item.without(c.id))
 			}
-			if s.isNew(c, item.text(c.id)) && slices.ContainsFunc(s.before.list(c.member), isEqual) {
-				f.addRulef(runner.Quality, c.source, at(c.member, i), "has-a-new",
+			if s.isNew(c, item.text(c.id)) && slices.ContainsFunc(s.before.list(c.field), isEqual) {
+				f.addRulef(runner.Quality, c.source, at(c.field, i), "has-a-new",
 					"got a new ID, although it equals an earlier entry")
 			}
 		}
@@ -122,14 +122,14 @@ func (f *findings) checkNewDuplicates(s *step) {
 
 // checkNewSnapshots checks that the server stores each snapshot as it was sent. It may add entries to the summary.
 func (f *findings) checkNewSnapshots(s *step) {
-	members := []string{"parent-snapshot-id", "timestamp-ms", "manifest-list", "schema-id"}
+	fields := []string{"parent-snapshot-id", "timestamp-ms", "manifest-list", "schema-id"}
 	if s.before.format() >= 2 {
-		members = append(members, "sequence-number")
+		fields = append(fields, "sequence-number")
 	}
 	if s.before.format() >= 3 {
-		members = append(members, "first-row-id", "added-rows", "key-id")
+		fields = append(fields, "first-row-id", "added-rows", "key-id")
 	}
-	for i, stored := range s.after.list(snapshots.member) {
+	for i, stored := range s.after.list(snapshots.field) {
 		for _, update := range s.sent(snapshots.add) {
 			sent, id := update.child("snapshot"), stored.text(snapshots.id)
 			if sent.text(snapshots.id) != id || !s.isNew(snapshots, id) {
@@ -138,18 +138,18 @@ func (f *findings) checkNewSnapshots(s *step) {
 			if !stored.has("parent-snapshot-id") && s.after.find(snapshots, sent.text("parent-snapshot-id")) == nil {
 				sent = sent.without("parent-snapshot-id") // a server may keep no history
 			}
-			f.checkStored(at(snapshots.member, i), sent, stored, members)
-			f.checkStored(at(snapshots.member, i)+"/summary", sent.child("summary"), stored.child("summary"), slices.Sorted(maps.Keys(sent.child("summary"))))
+			f.checkStored(at(snapshots.field, i), sent, stored, fields)
+			f.checkStored(at(snapshots.field, i)+"/summary", sent.child("summary"), stored.child("summary"), slices.Sorted(maps.Keys(sent.child("summary"))))
 		}
 	}
 }
 
-func (f *findings) checkStored(path string, sent, stored object, members []string) {
-	for _, member := range members {
-		isDefault := member == "sequence-number" && sent.number(member) == stored.number(member)
-		if sent.has(member) && sent.text(member) != stored.text(member) && !isDefault {
-			f.addf(runner.Should, snapshotFields, path+"/"+jsonread.EscapePointerToken(member), "was %.200q, but the commit sent %.200q", stored.text(member), sent.text(member))
-			(*f)[len(*f)-1].Symptom = runner.At + indexes.ReplaceAllString("/"+path, "/0") + "/" + member // each member is a rule of its own
+func (f *findings) checkStored(path string, sent, stored object, fields []string) {
+	for _, field := range fields {
+		isDefault := field == "sequence-number" && sent.number(field) == stored.number(field)
+		if sent.has(field) && sent.text(field) != stored.text(field) && !isDefault {
+			f.addf(runner.Should, snapshotFields, path+"/"+jsonread.EscapePointerToken(field), "was %.200q, but the commit sent %.200q", stored.text(field), sent.text(field))
+			(*f)[len(*f)-1].Symptom = runner.At + indexes.ReplaceAllString("/"+path, "/0") + "/" + field // each member is a rule of its own
 		}
 	}
 }
@@ -157,7 +157,7 @@ func (f *findings) checkStored(path string, sent, stored object, members []strin
 // checkRefChanges checks that only the branches and tags change that the updates name, or whose snapshots they remove.
 func (f *findings) checkRefChanges(s *step) {
 	mayChange := func(name, snapshot string) bool {
-		return s.names(name, "set-snapshot-ref", "remove-snapshot-ref") || snapshot != "" && s.names(snapshot, snapshots.remove)
+		return s.mentions(name, "set-snapshot-ref", "remove-snapshot-ref") || snapshot != "" && s.mentions(snapshot, snapshots.remove)
 	}
 	if was, is := s.before.currentSnapshot(), s.after.currentSnapshot(); was != is && !mayChange("main", was) {
 		f.addRulef(runner.Should, tableFields, "current-snapshot-id", "has-changed-from",
@@ -176,15 +176,15 @@ func (f *findings) checkRefChanges(s *step) {
 
 func (f *findings) checkStatisticsChanges(s *step) {
 	for _, c := range statisticsFiles {
-		for _, old := range s.before.list(c.member) {
+		for _, old := range s.before.list(c.field) {
 			id := old.text(c.id)
 			switch file := s.after.find(c, id); {
-			case s.names(id, c.add, c.remove):
+			case s.mentions(id, c.add, c.remove):
 			case s.after.find(snapshots, id) != nil && (file == nil || !equal(old.without(), file.without())):
-				f.addRulef(runner.Should, c.source, c.member, "has-lost-or",
+				f.addRulef(runner.Should, c.source, c.field, "has-lost-or",
 					"lost or changed the file for snapshot %s without an update", id)
-			case file != nil && s.after.find(snapshots, id) == nil && s.names(id, snapshots.remove):
-				f.addRulef(runner.Quality, c.source, c.member, "keeps-the-file",
+			case file != nil && s.after.find(snapshots, id) == nil && s.mentions(id, snapshots.remove):
+				f.addRulef(runner.Quality, c.source, c.field, "keeps-the-file",
 					"still listed a file for removed snapshot %s", id)
 			}
 		}

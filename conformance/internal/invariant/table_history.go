@@ -22,13 +22,13 @@ func (d *Document) updated() int64 { return d.number("last-updated-ms") }
 // checkLogs checks the times and logs of one table.
 func (f *findings) checkLogs(d *Document) {
 	if d.has("last-updated-ms") {
-		f.checkUnit(tableFields, "last-updated-ms", d.updated(), d.list(snapshots.member))
+		f.checkEpochMillis(tableFields, "last-updated-ms", d.updated(), d.list(snapshots.field))
 	}
-	for _, member := range []string{"snapshot-log", "metadata-log"} {
+	for _, field := range []string{"snapshot-log", "metadata-log"} {
 		next := d.updated()
-		for i, entry := range slices.Backward(d.list(member)) {
+		for i, entry := range slices.Backward(d.list(field)) {
 			if entry.time()-maxSkew > next {
-				f.addf(runner.Should, tableFields, at(member, i), "had timestamp %d, but the next change had the earlier timestamp %d", entry.time(), next)
+				f.addf(runner.Should, tableFields, at(field, i), "had timestamp %d, but the next change had the earlier timestamp %d", entry.time(), next)
 			}
 			next = entry.time()
 		}
@@ -108,10 +108,10 @@ func (f *findings) checkTableClock(s *step) {
 		return
 	}
 	isOld := func(time int64) bool {
-		return time == s.before.updated() || hasTime(slices.Concat(s.before.list(snapshots.member), s.before.list("snapshot-log"), s.before.list("metadata-log")), time)
+		return time == s.before.updated() || hasTime(slices.Concat(s.before.list(snapshots.field), s.before.list("snapshot-log"), s.before.list("metadata-log")), time)
 	}
 	// Some servers copy the time of a new snapshot. That is close enough, unless the snapshot is older than the last change.
-	if is := s.after.updated(); isOld(is) || is < s.before.updated() && hasTime(s.after.list(snapshots.member), is) {
+	if is := s.after.updated(); isOld(is) || is < s.before.updated() && hasTime(s.after.list(snapshots.field), is) {
 		f.addRulef(runner.Should, tableFields, "last-updated-ms", "is-the-earlier",
 			"was the stale timestamp %d instead of the commit time; its previous value was %d", is, s.before.updated())
 	}
@@ -128,16 +128,16 @@ func (f *findings) checkSnapshotLogChange(s *step) {
 	if len(old)+len(log) == 0 {
 		return // an empty log counts as omitted
 	}
-	due := afterLastRemoved(old, s.after, snapshots)
-	kept, added := splitLog(due, log)
-	if len(log) > 1 && hasEntry(old, log[0]) && !hasEntry(due, log[0]) {
+	required := afterLastRemoved(old, s.after, snapshots)
+	kept, added := splitLog(required, log)
+	if len(log) > 1 && hasEntry(old, log[0]) && !hasEntry(required, log[0]) {
 		f.addRulef(runner.Should, tableFields, "snapshot-log/0", "stays-although-a",
 			"was kept, although a later entry's snapshot expired, which leaves a gap in the log")
 		return
 	}
-	if kept < len(due) {
+	if kept < len(required) {
 		f.addRulef(runner.Should, tableFields, "snapshot-log", "has-lost-or",
-			"lost or changed entries: it began with %d of the %d that must be kept", kept, len(due))
+			"lost or changed entries: it began with %d of the %d that must be kept", kept, len(required))
 		return
 	}
 	if len(added) == 0 && current != "" && current != s.before.currentSnapshot() {
@@ -186,9 +186,9 @@ func (f *findings) checkNewMetadataLog(s *step, old, log []object) {
 	kept, added := splitLog(old, log)
 	limit := s.after.limit(metadataLogLimit)
 	// Without the property, a server may have a limit of its own. Its log then keeps its size.
-	due := len(old)
+	minLen := len(old)
 	if limit > 0 {
-		due = min(limit, len(old)+1)
+		minLen = min(limit, len(old)+1)
 	}
 	switch {
 	case len(added) == 0 || added[0].text("metadata-file") != s.before.file || hasEntry(old, added[len(added)-1]):
@@ -197,9 +197,9 @@ func (f *findings) checkNewMetadataLog(s *step, old, log []object) {
 	case added[0].time() != s.before.updated():
 		f.addRulef(runner.Should, tableFields, at("metadata-log", kept)+"/timestamp-ms", "is-but-its",
 			"was %d, but that file's last-updated-ms was %d", added[0].time(), s.before.updated())
-	case len(log) < due:
+	case len(log) < minLen:
 		f.addRulef(runner.Should, tableFields, "metadata-log", "has-lost-entries",
-			"lost entries: it had %d; expected at least %d", len(log), due)
+			"lost entries: it had %d; expected at least %d", len(log), minLen)
 	case limit > 0 && len(log) > limit:
 		f.addRulef(runner.Quality, tableFields, "metadata-log", "has-entries-but",
 			"had %d entries, but %s was %d", len(log), metadataLogLimit, limit)

@@ -10,8 +10,8 @@ import (
 
 const (
 	versionLimit = "version.history.num-entries"
-	// usualVersionLimit is the default of Iceberg's libraries. The spec has no default.
-	usualVersionLimit = 10
+	// defaultVersionLimit is the default of Iceberg's libraries. The spec has no default.
+	defaultVersionLimit = 10
 )
 
 func (d *Document) currentVersion() string { return d.text("current-version-id") }
@@ -25,8 +25,8 @@ func (f *findings) checkView(d *Document) {
 	f.checkUniqueIDs(runner.Must, d, versions)
 	f.checkUniqueColumns(d)
 	f.checkExists(viewMetadata, "current-version-id", d.currentVersion(), d, versions)
-	for i, version := range d.list(versions.member) {
-		path := at(versions.member, i) + "/"
+	for i, version := range d.list(versions.field) {
+		path := at(versions.field, i) + "/"
 		f.require(runner.Must, viewVersions, path, version, "version-id schema-id timestamp-ms summary representations default-namespace")
 		f.checkExists(viewVersions, path+"schema-id", version.text("schema-id"), d, viewSchemas)
 		seen := map[string]bool{}
@@ -45,15 +45,15 @@ func (f *findings) checkView(d *Document) {
 	for i, entry := range log {
 		// The entry may be for a removed version, whose time a client has chosen.
 		if version := d.find(versions, entry.text(versions.id)); version != nil {
-			f.checkUnit(versionLog, at("version-log", i)+"/timestamp-ms", entry.time(), []object{version})
+			f.checkEpochMillis(versionLog, at("version-log", i)+"/timestamp-ms", entry.time(), []object{version})
 		}
 	}
 }
 
 func (f *findings) checkViewChange(s *step) {
-	f.checkKept(s, runner.Must, viewMetadata, "view-uuid")
-	f.checkKept(s, runner.Should, viewMetadata, "location", "set-location")
-	f.checkKept(s, runner.Should, viewMetadata, "current-version-id", "set-current-view-version")
+	f.checkUnchanged(s, runner.Must, viewMetadata, "view-uuid")
+	f.checkUnchanged(s, runner.Should, viewMetadata, "location", "set-location")
+	f.checkUnchanged(s, runner.Should, viewMetadata, "current-version-id", "set-current-view-version")
 	f.checkItems(s, runner.Must, versions)
 	f.checkItems(s, runner.Should, viewSchemas)
 	f.checkProperties(s, viewMetadata)
@@ -64,20 +64,20 @@ func (f *findings) checkViewChange(s *step) {
 
 // checkRetainedVersions checks the limit of the history. A server may keep the versions of the commit beyond the limit.
 func (f *findings) checkRetainedVersions(s *step) {
-	count, limit := len(s.after.list(versions.member)), s.after.limit(versionLimit)
+	count, limit := len(s.after.list(versions.field)), s.after.limit(versionLimit)
 	level := runner.Should
 	if limit == 0 {
 		level = runner.Quality
 	}
-	for _, old := range s.before.list(versions.member) {
-		if id := old.text(versions.id); s.after.find(versions, id) == nil && count < cmp.Or(limit, usualVersionLimit) {
-			f.addRulef(level, viewMetadata, versions.member, "has-lost-the",
+	for _, old := range s.before.list(versions.field) {
+		if id := old.text(versions.id); s.after.find(versions, id) == nil && count < cmp.Or(limit, defaultVersionLimit) {
+			f.addRulef(level, viewMetadata, versions.field, "has-lost-the",
 				"lost version %s, although its length of %d was below the retention limit", id, count)
 		}
 	}
 	added := len(s.sent(versions.add))
 	if s.isNew(versions, s.after.currentVersion()) && limit > 0 && count > max(limit, added) {
-		f.addRulef(runner.Should, viewMetadata, versions.member, "has-versions-but",
+		f.addRulef(runner.Should, viewMetadata, versions.field, "has-versions-but",
 			"had %d versions, but %s was %d", count, versionLimit, limit)
 	}
 }
@@ -90,8 +90,8 @@ func (f *findings) checkVersionLogChange(s *step) {
 		moves = 0
 	}
 	// A server may also apply the limit of the versions to the log.
-	due := min(len(afterLastRemoved(old, s.after, versions)), cmp.Or(s.after.limit(versionLimit), usualVersionLimit)-len(added))
-	if kept < due || kept == 0 && len(added) > moves {
+	minKept := min(len(afterLastRemoved(old, s.after, versions)), cmp.Or(s.after.limit(versionLimit), defaultVersionLimit)-len(added))
+	if kept < minKept || kept == 0 && len(added) > moves {
 		f.addRulef(runner.Must, versionLog, "version-log", "has-lost-or",
 			"lost or changed entries: it began with %d of its %d earlier entries, followed by %d more", kept, len(old), len(added))
 	} else if len(added) > moves {
@@ -108,7 +108,7 @@ func (f *findings) checkViewClock(s *step) {
 	// For a new version, Java writes the time that the client has chosen for it.
 	last := log[len(log)-1]
 	isClientTime := s.isNew(versions, current) && last.time() == s.after.find(versions, current).time()
-	if !isClientTime && hasTime(slices.Concat(s.before.list(versions.member), s.before.list("version-log")), last.time()) {
+	if !isClientTime && hasTime(slices.Concat(s.before.list(versions.field), s.before.list("version-log")), last.time()) {
 		f.addRulef(runner.Must, versionLog, at("version-log", len(log)-1)+"/timestamp-ms", "is-the-earlier",
 			"was the stale timestamp %d instead of the time when version %s became current", last.time(), current)
 	}

@@ -105,17 +105,17 @@ func dropNamespace(e *execution, s step) *change {
 
 func setNamespaceProperty(e *execution, s step) *change {
 	value := strconv.Itoa(s.id)
-	return e.changeNamespace(s, members{"updates": members{propertyName(s): value}, "removals": []string{}}, value)
+	return e.changeNamespace(s, jsonObject{"updates": jsonObject{propertyName(s): value}, "removals": []string{}}, value)
 }
 
 func removeNamespaceProperty(e *execution, s step) *change {
 	if e.properties[s.object.namespace]["properties/"+propertyName(s)] == "" {
 		return nil
 	}
-	return e.changeNamespace(s, members{"updates": members{}, "removals": []string{propertyName(s)}}, "")
+	return e.changeNamespace(s, jsonObject{"updates": jsonObject{}, "removals": []string{propertyName(s)}}, "")
 }
 
-func (e *execution) changeNamespace(s step, body members, value string) *change {
+func (e *execution) changeNamespace(s step, body jsonObject, value string) *change {
 	n := s.object.namespace
 	if e.properties[n] == nil {
 		return nil
@@ -141,11 +141,11 @@ func (e *execution) occupy(n name, k rest.Kind, q rest.Request, newEntry func(re
 }
 
 func (e *execution) createRequest(k rest.Kind, s step) rest.Request {
-	properties := members{propertyName(s): strconv.Itoa(s.id)}
+	properties := jsonObject{propertyName(s): strconv.Itoa(s.id)}
 	if k == rest.Tables && e.format != 0 {
 		properties["format-version"] = strconv.Itoa(e.format)
 	}
-	body := members{"name": s.object.name, "schema": firstSchema(e.nestedColumns).asSchema(0), "properties": properties}
+	body := jsonObject{"name": s.object.name, "schema": firstSchema(e.nestedColumns).asSchema(0), "properties": properties}
 	if k == rest.Views {
 		body["view-version"] = rest.ViewVersion(1, "sales", fmt.Sprint("select ", s.id))
 	} else {
@@ -191,9 +191,9 @@ func commitStaged(e *execution, s step) *change {
 	if !found {
 		return nil
 	}
-	body, _ := rest.DecodeJSON(staged.Body).(members)
-	metadata, _ := body["metadata"].(members)
-	q := rest.Post(e.path(s.object, rest.Tables), members{"requirements": []members{{"type": "assert-create"}}, "updates": rest.CreationUpdates(metadata)})
+	body, _ := rest.DecodeJSON(staged.Body).(jsonObject)
+	metadata, _ := body["metadata"].(jsonObject)
+	q := rest.Post(e.path(s.object, rest.Tables), jsonObject{"requirements": []jsonObject{{"type": "assert-create"}}, "updates": rest.CreationUpdates(metadata)})
 	c := e.occupy(s.object, rest.Tables, q, func(rest.Response) *entry {
 		delete(e.staged, s.object)
 		t := e.newEntry(rest.Tables, staged)
@@ -211,7 +211,7 @@ func rename(e *execution, s step) *change {
 	if t == nil || s.object == s.target || (s.action == "move") == (s.object.namespace == s.target.namespace) {
 		return nil
 	}
-	q := rest.Post("/"+string(t.kind)+"s/rename", members{"source": e.identifier(s.object), "destination": e.identifier(s.target)})
+	q := rest.Post("/"+string(t.kind)+"s/rename", jsonObject{"source": e.identifier(s.object), "destination": e.identifier(s.target)})
 	c := e.occupy(s.target, t.kind, q, func(rest.Response) *entry {
 		delete(e.entries, s.object)
 		t.history.request = []byte(`{"updates":[{"action":"set-location"}]}`) // a server may derive the location from the name
@@ -258,8 +258,8 @@ func register(e *execution, s step) *change {
 	return c
 }
 
-func (e *execution) commitBody(n name, c *commit) members {
-	return members{"identifier": e.identifier(n), "requirements": append([]members{}, c.requirements...), "updates": c.updates}
+func (e *execution) commitBody(n name, c *commit) jsonObject {
+	return jsonObject{"identifier": e.identifier(n), "requirements": append([]jsonObject{}, c.requirements...), "updates": c.updates}
 }
 
 func onTable(build commitFunc) action { return commitTo(build, rest.Tables) }
@@ -304,9 +304,9 @@ func (e *execution) newTransaction(s step, second *commit) *change {
 	if e.works["append"] { // otherwise the server may read manifest lists
 		first = cmp.Or([]commitFunc{setProperty, appendToMain, addColumn}[s.id%3](a, s), first)
 	}
-	changes := []members{e.commitBody(s.object, first), e.commitBody(s.target, second)}
+	changes := []jsonObject{e.commitBody(s.object, first), e.commitBody(s.target, second)}
 	return &change{
-		request: rest.Post("/transactions/commit", members{"table-changes": changes}), subject: e.label(s.object) + " and " + e.label(s.target),
+		request: rest.Post("/transactions/commit", jsonObject{"table-changes": changes}), subject: e.label(s.object) + " and " + e.label(s.target),
 		conflict: second.conflict, optional: second.optional, isCommit: true,
 		apply: func(rest.Response) {
 			first.apply(a.facts)
@@ -328,7 +328,7 @@ func transaction(e *execution, s step) *change {
 
 func failingTransaction(e *execution, s step) *change {
 	c := setProperty(nil, s)
-	c.requirements, c.conflict = []members{assertRef("main", strconv.Itoa(secondID))}, "its last requirement was not met"
+	c.requirements, c.conflict = []jsonObject{assertRef("main", strconv.Itoa(secondID))}, "its last requirement was not met"
 	return e.newTransaction(s, c)
 }
 

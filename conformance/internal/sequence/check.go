@@ -36,15 +36,15 @@ func (e *execution) exists(r resource) bool {
 	return e.entries[r.name] != nil && e.entries[r.name].kind == r.kind
 }
 
-// fullCheckShare is the inverse of the share of commits after which the whole catalog is read.
-const fullCheckShare = 4
+// fullCheckEvery is the inverse of the share of commits after which the whole catalog is read.
+const fullCheckEvery = 4
 
 // checkCatalog compares all objects, namespaces and lists with the model. After most commits it reads only the existing
 // objects of the sequence, because a commit changes no name.
 func (e *execution) checkCatalog(last step, c *change) {
-	isFull := !c.isCommit || last.id%fullCheckShare == 0 || e.alike != nil
-	e.readAhead(last, isFull)
-	defer clear(e.ahead)
+	isFull := !c.isCommit || last.id%fullCheckEvery == 0 || e.similar != nil
+	e.prefetch(last, isFull)
+	defer clear(e.prefetched)
 	if !isFull {
 		e.checkEntries(false)
 		return

@@ -48,19 +48,19 @@ func (t *dataType) UnmarshalJSON(text []byte) error {
 func (t *dataType) MarshalJSON() ([]byte, error) {
 	switch t.Type {
 	case "struct":
-		return json.Marshal(members{"type": t.Type, "fields": t.Fields})
+		return json.Marshal(jsonObject{"type": t.Type, "fields": t.Fields})
 	case "list":
-		return json.Marshal(members{"type": t.Type, "element-id": t.ElementID, "element": t.Element, "element-required": false})
+		return json.Marshal(jsonObject{"type": t.Type, "element-id": t.ElementID, "element": t.Element, "element-required": false})
 	case "map":
-		return json.Marshal(members{"type": t.Type, "key-id": t.KeyID, "key": "string", "value-id": t.ValueID, "value": t.Value, "value-required": false})
+		return json.Marshal(jsonObject{"type": t.Type, "key-id": t.KeyID, "key": "string", "value-id": t.ValueID, "value": t.Value, "value-required": false})
 	}
 	return json.Marshal(t.Type)
 }
 
 func (t *dataType) id() int { return t.SchemaID }
 
-func (t *dataType) asSchema(id int) members {
-	return members{"type": "struct", "schema-id": id, "fields": t.Fields}
+func (t *dataType) asSchema(id int) jsonObject {
+	return jsonObject{"type": "struct", "schema-id": id, "fields": t.Fields}
 }
 
 // walk visits all columns at any depth, including the elements of lists and the keys and values of maps.
@@ -113,8 +113,8 @@ func evolve(t *entry, s step, modify func(within *dataType) bool) *commit {
 	last := m.LastColumn
 	schema.walk("", func(_ string, c *column) { last = max(last, c.ID) })
 	return &commit{
-		requirements: []members{{"type": "assert-last-assigned-field-id", "last-assigned-field-id": m.LastColumn}},
-		updates: []members{
+		requirements: []jsonObject{{"type": "assert-last-assigned-field-id", "last-assigned-field-id": m.LastColumn}},
+		updates: []jsonObject{
 			{"action": "add-schema", "schema": schema.asSchema(nextID(m.Schemas)), "last-column-id": last},
 			{"action": "set-current-schema", "schema-id": lastAdded},
 		},
@@ -164,7 +164,7 @@ func dropColumn(t *entry, s step) *commit {
 func useEarlierSchema(t *entry, s step) *commit {
 	return withOther(s, t.Metadata.Schemas, t.Metadata.SchemaID, func(schema *dataType) *commit {
 		return &commit{
-			updates: []members{{"action": "set-current-schema", "schema-id": schema.SchemaID}}, optional: true,
+			updates: []jsonObject{{"action": "set-current-schema", "schema-id": schema.SchemaID}}, optional: true,
 			apply: func(f facts) { f.setColumns(schema) },
 		}
 	})
@@ -173,7 +173,7 @@ func useEarlierSchema(t *entry, s step) *commit {
 // repeatSchema adds a schema that the table has. Its highest ID can be below last-column-id, which must stay.
 func repeatSchema(t *entry, s step) *commit {
 	return withOther(s, t.Metadata.Schemas, t.Metadata.SchemaID, func(schema *dataType) *commit {
-		return &commit{updates: []members{{"action": "add-schema", "schema": schema.asSchema(nextID(t.Metadata.Schemas))}}, optional: true, apply: func(facts) {}}
+		return &commit{updates: []jsonObject{{"action": "add-schema", "schema": schema.asSchema(nextID(t.Metadata.Schemas))}}, optional: true, apply: func(facts) {}}
 	})
 }
 
@@ -181,7 +181,7 @@ func repeatSchema(t *entry, s step) *commit {
 func removeSchema(t *entry, s step) *commit {
 	return withOther(s, t.Metadata.Schemas, t.Metadata.SchemaID, func(schema *dataType) *commit {
 		return &commit{
-			updates:  []members{{"action": "remove-schemas", "schema-ids": []int{schema.SchemaID}}},
+			updates:  []jsonObject{{"action": "remove-schemas", "schema-ids": []int{schema.SchemaID}}},
 			optional: len(t.Metadata.Snapshots) > 0, apply: func(facts) {},
 		}
 	})

@@ -20,7 +20,7 @@ const (
 
 // commit is a change of one table or view.
 type commit struct {
-	requirements, updates []members
+	requirements, updates []jsonObject
 	apply                 func(facts)
 	// conflict and optional are as in change.
 	conflict string
@@ -37,28 +37,28 @@ func setProperty(_ *entry, s step) *commit { return setNamedProperty(propertyNam
 func setNamedProperty(key string, s step) *commit {
 	value := strconv.Itoa(s.id)
 	return &commit{
-		updates: []members{{"action": "set-properties", "updates": members{key: value}}},
+		updates: []jsonObject{{"action": "set-properties", "updates": jsonObject{key: value}}},
 		apply:   func(f facts) { f["properties/"+key] = value },
 	}
 }
 
 // removeOne returns a commit that removes one of the named facts of a group, or nil if there is none.
-func removeOne(s step, group string, names []string, update func(name string) members) *commit {
+func removeOne(s step, group string, names []string, update func(name string) jsonObject) *commit {
 	if len(names) == 0 {
 		return nil
 	}
 	name := pick(s, names...)
-	return &commit{updates: []members{update(name)}, apply: func(f facts) { delete(f, group+"/"+name) }}
+	return &commit{updates: []jsonObject{update(name)}, apply: func(f facts) { delete(f, group+"/"+name) }}
 }
 
 func removeProperty(t *entry, s step) *commit {
-	return removeOne(s, "properties", t.facts.under("properties"), func(key string) members {
-		return members{"action": "remove-properties", "removals": []string{key}}
+	return removeOne(s, "properties", t.facts.under("properties"), func(key string) jsonObject {
+		return jsonObject{"action": "remove-properties", "removals": []string{key}}
 	})
 }
 
-func assertRef(ref, snapshot string) members {
-	requirement := members{"type": "assert-ref-snapshot-id", "ref": ref, "snapshot-id": nil}
+func assertRef(ref, snapshot string) jsonObject {
+	requirement := jsonObject{"type": "assert-ref-snapshot-id", "ref": ref, "snapshot-id": nil}
 	if snapshot != "" {
 		requirement["snapshot-id"] = json.Number(snapshot)
 	}
@@ -67,8 +67,8 @@ func assertRef(ref, snapshot string) members {
 
 func setRef(t *entry, ref, refType, snapshot string) *commit {
 	return &commit{
-		requirements: []members{assertRef(ref, t.facts.head(ref))},
-		updates:      []members{{"action": "set-snapshot-ref", "ref-name": ref, "type": refType, "snapshot-id": json.Number(snapshot)}},
+		requirements: []jsonObject{assertRef(ref, t.facts.head(ref))},
+		updates:      []jsonObject{{"action": "set-snapshot-ref", "ref-name": ref, "type": refType, "snapshot-id": json.Number(snapshot)}},
 		apply:        func(f facts) { f.setRef(ref, refType, snapshot) },
 	}
 }
@@ -89,9 +89,9 @@ func (c *commit) then(next *commit) *commit {
 func addSnapshot(m metadata, number int, parent string) (*commit, metadata) {
 	id := strconv.Itoa(number)
 	m.Updated = cmp.Or(m.Updated, time.Now().UnixMilli()) + 1
-	snapshot := members{
+	snapshot := jsonObject{
 		"snapshot-id": number, "timestamp-ms": m.Updated, "schema-id": m.SchemaID,
-		"manifest-list": fmt.Sprintf("%s/metadata/snap-%s.avro", m.Location, id), "summary": members{"operation": "append"},
+		"manifest-list": fmt.Sprintf("%s/metadata/snap-%s.avro", m.Location, id), "summary": jsonObject{"operation": "append"},
 	}
 	if parent != "" {
 		snapshot["parent-snapshot-id"] = json.Number(parent)
@@ -104,7 +104,7 @@ func addSnapshot(m metadata, number int, parent string) (*commit, metadata) {
 		snapshot["first-row-id"], snapshot["added-rows"] = m.NextRow, number
 		m.NextRow += int64(number)
 	}
-	return &commit{updates: []members{{"action": "add-snapshot", "snapshot": snapshot}}, apply: func(f facts) {
+	return &commit{updates: []jsonObject{{"action": "add-snapshot", "snapshot": snapshot}}, apply: func(f facts) {
 		f["snapshots/"+id], f["last-sequence-number"] = fmt.Sprint("sequence number ", m.Sequence), fmt.Sprint(m.Sequence)
 	}}, m
 }
@@ -162,13 +162,13 @@ func staleAppend(t *entry, s step) *commit {
 		return nil
 	}
 	c := appendTo(t, s, branch)
-	c.requirements, c.conflict = []members{assertRef(branch, seen)}, "its requirement was not met"
+	c.requirements, c.conflict = []jsonObject{assertRef(branch, seen)}, "its requirement was not met"
 	return c
 }
 
 func removeSnapshot(s step, candidates ...string) *commit {
-	return removeOne(s, "snapshots", candidates, func(id string) members {
-		return members{"action": "remove-snapshots", "snapshot-ids": []json.Number{json.Number(id)}}
+	return removeOne(s, "snapshots", candidates, func(id string) jsonObject {
+		return jsonObject{"action": "remove-snapshots", "snapshot-ids": []json.Number{json.Number(id)}}
 	})
 }
 
@@ -198,7 +198,7 @@ func moveRef(refType string, refs ...string) commitFunc {
 
 func removeRef(t *entry, s step) *commit {
 	refs := slices.DeleteFunc(t.facts.under("refs"), func(ref string) bool { return ref == "main" })
-	return removeOne(s, "refs", refs, func(ref string) members { return members{"action": "remove-snapshot-ref", "ref-name": ref} })
+	return removeOne(s, "refs", refs, func(ref string) jsonObject { return jsonObject{"action": "remove-snapshot-ref", "ref-name": ref} })
 }
 
 // setStatistics returns the step for the group "statistics" or "partition-statistics".
@@ -208,12 +208,12 @@ func setStatistics(group string) commitFunc {
 			return nil
 		}
 		id, fileName := pick(s, append(t.facts.under(group), t.facts.head("main"))...), fmt.Sprint(s.id, ".stats")
-		file := members{"snapshot-id": json.Number(id), "statistics-path": t.Metadata.Location + "/metadata/" + fileName, "file-size-in-bytes": 100}
-		update := members{"action": "set-" + group, group: file}
+		file := jsonObject{"snapshot-id": json.Number(id), "statistics-path": t.Metadata.Location + "/metadata/" + fileName, "file-size-in-bytes": 100}
+		update := jsonObject{"action": "set-" + group, group: file}
 		if group == "statistics" {
-			update["snapshot-id"], file["file-footer-size-in-bytes"], file["blob-metadata"] = json.Number(id), 50, []members{}
+			update["snapshot-id"], file["file-footer-size-in-bytes"], file["blob-metadata"] = json.Number(id), 50, []jsonObject{}
 		}
-		return &commit{updates: []members{update}, apply: func(f facts) { f[group+"/"+id] = fileName }}
+		return &commit{updates: []jsonObject{update}, apply: func(f facts) { f[group+"/"+id] = fileName }}
 	}
 }
 
@@ -230,14 +230,16 @@ func replaceStatistics(group string) commitFunc {
 
 func removeStatistics(group string) commitFunc {
 	return func(t *entry, s step) *commit {
-		return removeOne(s, group, t.facts.under(group), func(id string) members { return members{"action": "remove-" + group, "snapshot-id": json.Number(id)} })
+		return removeOne(s, group, t.facts.under(group), func(id string) jsonObject {
+			return jsonObject{"action": "remove-" + group, "snapshot-id": json.Number(id)}
+		})
 	}
 }
 
 // limitHistory returns the step that sets a property to a limit that the sequence has passed.
 func limitHistory(property string) commitFunc {
 	return func(*entry, step) *commit {
-		return &commit{updates: []members{{"action": "set-properties", "updates": members{property: "3"}}}, apply: func(facts) {}}
+		return &commit{updates: []jsonObject{{"action": "set-properties", "updates": jsonObject{property: "3"}}}, apply: func(facts) {}}
 	}
 }
 
@@ -248,7 +250,7 @@ func upgrade(t *entry, _ step) *commit {
 		return nil
 	}
 	return &commit{
-		updates: []members{{"action": "upgrade-format-version", "format-version": format}}, optional: format > 2,
+		updates: []jsonObject{{"action": "upgrade-format-version", "format-version": format}}, optional: format > 2,
 		apply: func(f facts) { f["format-version"] = strconv.Itoa(format) },
 	}
 }

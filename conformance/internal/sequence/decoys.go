@@ -9,10 +9,10 @@ import (
 // A decoy is an object whose name resembles a name of the sequence. It is a part of the model, so it must stay as it is,
 // and appear only in its own list. No random step names it.
 
-// resemblance contains two endings of names that a faulty server confuses. The names of the sequence have the first.
-type resemblance struct{ own, other string }
+// similarSuffixes contains two endings of names that a faulty server confuses. The names of the sequence have the first.
+type similarSuffixes struct{ own, other string }
 
-var resemblances = []resemblance{
+var suffixPairs = []similarSuffixes{
 	{"_n", "xn"}, // a wildcard of SQL for one character
 	{"%n", "xyn"},
 	{"n", "N"},
@@ -24,10 +24,10 @@ var resemblances = []resemblance{
 const decoyTable = "tx12"
 
 func (e *execution) isDecoy(n name) bool {
-	return n.namespace >= decoyNamespace || n.name == decoyTable || e.alike != nil && n.name != "" && n.name[1:] == e.otherName()
+	return n.namespace >= decoyNamespace || n.name == decoyTable || e.similar != nil && n.name != "" && n.name[1:] == e.otherName()
 }
 
-func (e *execution) otherName() string { return strings.ReplaceAll(e.alike.other, rest.Dot, ".") }
+func (e *execution) otherName() string { return strings.ReplaceAll(e.similar.other, rest.Dot, ".") }
 
 // script sends a step that is not random, if it fits the model.
 func (e *execution) script(action string, n name) {
@@ -39,7 +39,7 @@ func (e *execution) script(action string, n name) {
 
 // createDecoys creates each decoy after the name that it resembles. A server that takes both for one name can then refuse it.
 func (e *execution) createDecoys() {
-	if e.alike == nil {
+	if e.similar == nil {
 		if e.namespaces == 1 { // the other sequences drop their first namespace
 			e.script("create-"+string(e.decoyKind), name{0, decoyTable})
 		}
@@ -50,23 +50,23 @@ func (e *execution) createDecoys() {
 	}
 	kinds := []rest.Kind{rest.Tables, rest.Views}
 	for _, k := range kinds {
-		e.script("create-"+string(k), name{decoyNamespace, string(k[0]) + e.alike.own})
+		e.script("create-"+string(k), name{decoyNamespace, string(k[0]) + e.similar.own})
 	}
 	// The content of the decoys must not prevent these drops. Later, a dropped table could excuse a refusal.
 	e.script("drop-namespace", name{namespace: childNamespace})
 	e.script("drop-namespace", name{namespace: 0})
 	e.script("create-namespace", name{namespace: 0})
 	for _, k := range kinds {
-		own := name{0, string(k[0]) + e.alike.own}
+		own := name{0, string(k[0]) + e.similar.own}
 		if e.script("create-"+string(k), own); e.entries[own] != nil {
 			e.script("create-"+string(k), name{0, string(k[0]) + e.otherName()})
 		}
 	}
 }
 
-// dropBesideDecoys drops the objects of the sequence. Their decoys must stay.
-func (e *execution) dropBesideDecoys() {
-	if e.alike == nil {
+// dropNonDecoys drops the objects of the sequence. Their decoys must stay.
+func (e *execution) dropNonDecoys() {
+	if e.similar == nil {
 		return
 	}
 	for _, r := range e.watched {

@@ -37,7 +37,7 @@ func (e *execution) playProfile() {
 			break // the remaining decks are for an upgraded table
 		}
 	}
-	e.dropBesideDecoys()
+	e.dropNonDecoys()
 }
 
 // playDeck sends each action once, as soon as it fits the model. Only a large deck repeats actions.
@@ -77,8 +77,8 @@ func (e *execution) playAction(card string) bool {
 
 func (e *execution) randomName() name {
 	names := objectNames
-	if e.alike != nil {
-		names = []string{"t" + e.alike.own, "u"}
+	if e.similar != nil {
+		names = []string{"t" + e.similar.own, "u"}
 	}
 	return name{e.random.IntN(e.namespaces), names[e.random.IntN(e.names)]}
 }

@@ -25,7 +25,7 @@ type execution struct {
 	hasDropped map[int]bool              // the namespaces in which a step has dropped an object
 	watched    []resource                // the tables and views that a step has named
 	cached     map[string]rest.Response  // by path, for conditional reads
-	ahead      map[readKey]rest.Response // of readAhead, during a check
+	prefetched map[readKey]rest.Response // of readAhead, during a check
 	inspected  rest.Response             // the response that the running check is about
 	sent       []step
 	suspects   [][]step // for confirmStaleTime
@@ -84,16 +84,16 @@ func (s *search) execute(play func(*execution)) *execution {
 	s.parent.WithChild(fmt.Sprintf("%d_%d", s.number, s.runs), func(session *runner.Session) {
 		e.session, e.root = session, session.NewNamespaceName()
 		for n := range namespaceSuffixes {
-			if e.ignored[n] = n >= s.namespaces; n > 0 && !e.ignored[n] || e.alike != nil && n != siblingNamespace {
+			if e.ignored[n] = n >= s.namespaces; n > 0 && !e.ignored[n] || e.similar != nil && n != siblingNamespace {
 				session.TrackNamespace(e.namespace(n))
 			}
 		}
-		if q := rest.CreateNamespaceRequest(e.namespace(0), nil); e.alike == nil {
+		if q := rest.CreateNamespaceRequest(e.namespace(0), nil); e.similar == nil {
 			session.SendOrSetError(q)
 		} else if got := e.send(e.reader, rest.Get(rest.NamespacePath(e.namespace(0)))); got.Status == http.StatusBadRequest {
-			e.refusals["names with "+e.alike.own], e.ended = got, true // no request could drop such a namespace
+			e.rejections["names with "+e.similar.own], e.ended = got, true // no request could drop such a namespace
 		} else if got := e.send(e.writer, q); !got.OK() || !e.send(e.reader, rest.Get(rest.NamespacePath(e.namespace(0)))).OK() {
-			e.refusals["names with "+e.alike.own], e.ended = got, true // other cases test unusual names
+			e.rejections["names with "+e.similar.own], e.ended = got, true // other cases test unusual names
 		}
 		play(e)
 		e.err, e.calls = session.Conclude(nil), session.Calls
@@ -130,7 +130,7 @@ func (e *execution) send(via *rest.Client, q rest.Request) rest.Response {
 	if e.hasEnded() {
 		return rest.Response{}
 	}
-	got, isRead := e.ahead[keyOf(q)]
+	got, isRead := e.prefetched[keyOf(q)]
 	if !isRead {
 		got = e.session.Send(q, rest.SendOptions{Via: via})
 	}
@@ -186,12 +186,12 @@ func (e *execution) sendChange(s step, c *change) rest.Response {
 }
 
 // createWithoutFormat repeats a refused creation in the server's default format. If that helps, the sequence continues in that format.
-func (e *execution) createWithoutFormat(s step, refusal rest.Response) rest.Response {
+func (e *execution) createWithoutFormat(s step, rejection rest.Response) rest.Response {
 	feature, format := e.formatName(), e.format
 	e.format = 0
 	got := e.send(e.writer, e.createRequest(rest.Tables, s))
 	if got.OK() {
-		e.refusals[feature] = refusal
+		e.rejections[feature] = rejection
 	} else {
 		e.format = format
 	}
@@ -225,8 +225,8 @@ func (e *execution) runStep(s step) {
 		e.works[feature] = true
 		c.apply(got)
 	case c.conflict == "":
-		e.refusals[feature] = got
-		e.judgeRefusal(s, c, got, isRequired || e.works[feature])
+		e.rejections[feature] = got
+		e.checkRejection(s, c, got, isRequired || e.works[feature])
 	}
 	e.checkCatalog(s, c)
 	if got.OK() && bytes.Contains(got.Body, []byte(`"metadata"`)) {
@@ -247,18 +247,18 @@ func (e *execution) checkResponse(s step, got rest.Response) {
 	e.noteViolations(label, invariant.Check(invariant.Parse(got.Body)), false)
 }
 
-// judgeRefusal judges the refusal of a valid request. A step is due if the spec requires its feature, or if the server has
+// checkRejection judges the refusal of a valid request. A step is due if the spec requires its feature, or if the server has
 // accepted the feature before.
-func (e *execution) judgeRefusal(s step, c *change, got rest.Response, isDue bool) {
-	if e.isDecoy(s.object) || e.alike != nil && c.request.Method == http.MethodPost && len(c.names) > 0 {
+func (e *execution) checkRejection(s step, c *change, got rest.Response, mustSucceed bool) {
+	if e.isDecoy(s.object) || e.similar != nil && c.request.Method == http.MethodPost && len(c.names) > 0 {
 		// A server may refuse a name. If it takes two names for one, the refused name can then be loaded.
-		isDue = false
+		mustSucceed = false
 		e.watched = slices.DeleteFunc(e.watched, func(r resource) bool { return slices.Contains(c.names, r) && !e.exists(r) })
 	}
-	isLawful := got.MissesManifest() || slices.Contains([]int{http.StatusForbidden, http.StatusNotAcceptable, http.StatusNotImplemented}, got.Status)
+	isAllowed := got.MissesManifest() || slices.Contains([]int{http.StatusForbidden, http.StatusNotAcceptable, http.StatusNotImplemented}, got.Status)
 	switch {
-	case isLawful:
-	case isDue && !c.optional, got.Status == http.StatusInternalServerError:
+	case isAllowed:
+	case mustSucceed && !c.optional, got.Status == http.StatusInternalServerError:
 		e.reportf(runner.Should, runner.RefusedRequest, s.action, "the last step was valid and had no conflict, but returned %v", got)
 	case !got.Refused():
 		e.reportf(runner.Quality, runner.RefusedRequest, s.action, "the last step was valid, but returned %v", got)
@@ -269,12 +269,12 @@ func (e *execution) judgeRefusal(s step, c *change, got rest.Response, isDue boo
 // suffix returns the end of a namespace's name.
 func (e *execution) suffix(n int) string {
 	switch {
-	case e.alike == nil:
+	case e.similar == nil:
 		return namespaceSuffixes[n]
 	case n >= decoyNamespace:
-		return e.alike.other + namespaceSuffixes[n]
+		return e.similar.other + namespaceSuffixes[n]
 	}
-	return e.alike.own + namespaceSuffixes[n]
+	return e.similar.own + namespaceSuffixes[n]
 }
 
 func (e *execution) namespace(n int) string { return e.root + e.suffix(n) }
@@ -287,8 +287,8 @@ func (e *execution) path(n name, k rest.Kind) string {
 	return k.Path(e.namespace(n.namespace)) + "/" + rest.EscapeName(n.name)
 }
 
-func (e *execution) identifier(n name) members {
-	return members{"namespace": rest.SplitNamespace(e.namespace(n.namespace)), "name": n.name}
+func (e *execution) identifier(n name) jsonObject {
+	return jsonObject{"namespace": rest.SplitNamespace(e.namespace(n.namespace)), "name": n.name}
 }
 
 // table returns the table with a name, or nil.

@@ -38,8 +38,8 @@ func newLayoutField(t *entry, s step) layoutField {
 	return layoutField{Source: source, Transform: fmt.Sprintf("bucket[%d]", s.id)}
 }
 
-func addSpec(t *entry, fields []layoutField) members {
-	return members{"action": "add-spec", "spec": members{"spec-id": nextID(t.Metadata.Specs), "fields": append([]layoutField{}, fields...)}}
+func addSpec(t *entry, fields []layoutField) jsonObject {
+	return jsonObject{"action": "add-spec", "spec": jsonObject{"spec-id": nextID(t.Metadata.Specs), "fields": append([]layoutField{}, fields...)}}
 }
 
 // partition replaces the fields of the default spec. In format 1 it adds a field, because that format cannot drop one.
@@ -54,7 +54,7 @@ func partition(t *entry, s step) *commit {
 	}
 	spec.Fields = append(slices.Clone(spec.Fields), field)
 	return &commit{
-		updates: []members{addSpec(t, spec.Fields), {"action": "set-default-spec", "spec-id": lastAdded}},
+		updates: []jsonObject{addSpec(t, spec.Fields), {"action": "set-default-spec", "spec-id": lastAdded}},
 		// The IDs of format 1 have no gaps, but a removed spec leaves one. A server may also refuse two buckets of one column.
 		optional: t.Metadata.Format == 1 && field.ID != 1000,
 		apply:    func(f facts) { f["default-spec"] = spec.fact() },
@@ -64,7 +64,7 @@ func partition(t *entry, s step) *commit {
 func useEarlierSpec(t *entry, s step) *commit {
 	return withOther(s, t.Metadata.Specs, t.Metadata.SpecID, func(spec layout) *commit {
 		return &commit{
-			updates: []members{{"action": "set-default-spec", "spec-id": spec.SpecID}}, optional: t.Metadata.Format == 1,
+			updates: []jsonObject{{"action": "set-default-spec", "spec-id": spec.SpecID}}, optional: t.Metadata.Format == 1,
 			apply: func(f facts) { f["default-spec"] = spec.fact() },
 		}
 	})
@@ -73,7 +73,7 @@ func useEarlierSpec(t *entry, s step) *commit {
 // repeatSpec adds a spec that the table has. The server must refuse it, or reuse its ID.
 func repeatSpec(t *entry, s step) *commit {
 	return withOther(s, t.Metadata.Specs, t.Metadata.SpecID, func(spec layout) *commit {
-		return &commit{updates: []members{addSpec(t, spec.Fields)}, optional: true, apply: func(facts) {}}
+		return &commit{updates: []jsonObject{addSpec(t, spec.Fields)}, optional: true, apply: func(facts) {}}
 	})
 }
 
@@ -81,7 +81,7 @@ func repeatSpec(t *entry, s step) *commit {
 func removeSpec(t *entry, s step) *commit {
 	return withOther(s, t.Metadata.Specs, t.Metadata.SpecID, func(spec layout) *commit {
 		return &commit{
-			updates:  []members{{"action": "remove-partition-specs", "spec-ids": []int{spec.SpecID}}},
+			updates:  []jsonObject{{"action": "remove-partition-specs", "spec-ids": []int{spec.SpecID}}},
 			optional: len(t.Metadata.Snapshots) > 0, apply: func(facts) {},
 		}
 	})
@@ -92,8 +92,8 @@ func sortRows(t *entry, s step) *commit {
 	field.Direction, field.NullOrder = []string{"asc", "desc"}[s.id%2], "nulls-first"
 	order := layout{OrderID: nextID(t.Metadata.Orders), Fields: []layoutField{field}}
 	return &commit{
-		updates: []members{
-			{"action": "add-sort-order", "sort-order": members{"order-id": order.OrderID, "fields": order.Fields}},
+		updates: []jsonObject{
+			{"action": "add-sort-order", "sort-order": jsonObject{"order-id": order.OrderID, "fields": order.Fields}},
 			{"action": "set-default-sort-order", "sort-order-id": lastAdded},
 		},
 		apply: func(f facts) { f["default-sort-order"] = order.fact() },
@@ -103,7 +103,7 @@ func sortRows(t *entry, s step) *commit {
 func useEarlierOrder(t *entry, s step) *commit {
 	return withOther(s, t.Metadata.Orders, t.Metadata.OrderID, func(order layout) *commit {
 		return &commit{
-			updates: []members{{"action": "set-default-sort-order", "sort-order-id": order.OrderID}},
+			updates: []jsonObject{{"action": "set-default-sort-order", "sort-order-id": order.OrderID}},
 			apply:   func(f facts) { f["default-sort-order"] = order.fact() },
 		}
 	})

@@ -10,8 +10,8 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 )
 
-// members is a JSON object in a request.
-type members = map[string]any
+// jsonObject is a JSON object in a request.
+type jsonObject = map[string]any
 
 // The first name is a prefix of the others, and as a pattern of SQL the second matches the third.
 var objectNames = []string{"t", "t_1", "tx1"}

@@ -107,17 +107,17 @@ func Cases(log Log, missingOperations func(*runner.Session) []string) (cases []r
 			Title: "reads return the expected state after a random sequence of " + p.title,
 		}
 		cases = append(cases, runner.Case{Description: d, Run: func(s *runner.Session) error {
-			return newSearch(s, i, missingOperations(s)).run(s.Client, s.Client, max(len(formats), len(p.resemblances())), log)
+			return newSearch(s, i, missingOperations(s)).run(s.Client, s.Client, max(len(formats), len(p.suffixPairs())), log)
 		}})
 	}
 	return cases
 }
 
-func (p profile) resemblances() []resemblance {
+func (p profile) suffixPairs() []similarSuffixes {
 	if p.decoyKind != "" {
 		return nil
 	}
-	return resemblances
+	return suffixPairs
 }
 
 // CheckNodes runs a sequence of each profile. Each sequence sends its steps to another node, and its reads to the next one.
@@ -140,8 +140,8 @@ func CheckNodes(s *runner.Session, nodes []*rest.Client) error {
 
 // variant distinguishes the sequences of one profile.
 type variant struct {
-	format int          // of new tables; 0 leaves the choice to the server
-	alike  *resemblance // optional
+	format  int              // of new tables; 0 leaves the choice to the server
+	similar *similarSuffixes // optional
 }
 
 // search runs the sequences of one profile.
@@ -152,10 +152,10 @@ type search struct {
 	random         *rand.Rand
 	number, runs   int
 	// works contains the features that the server has accepted at least once, and refusals the others.
-	works    map[string]bool
-	refusals map[string]rest.Response
-	hasSent  map[string]bool // by action
-	missing  []string        // the operations for which the server has no handler
+	works      map[string]bool
+	rejections map[string]rest.Response
+	hasSent    map[string]bool // by action
+	missing    []string        // the operations for which the server has no handler
 
 	variant // of the current sequence
 	// advancesTime contains the actions that have set a new time after a pause.
@@ -168,7 +168,7 @@ type search struct {
 func newSearch(session *runner.Session, number int, missing []string) *search {
 	return &search{
 		profile: profiles[number%len(profiles)], number: number, parent: session, random: rand.New(rand.NewPCG(session.Options.Seed, uint64(number))),
-		works: map[string]bool{}, refusals: map[string]rest.Response{}, advancesTime: map[string]bool{}, hasSent: map[string]bool{}, missing: missing,
+		works: map[string]bool{}, rejections: map[string]rest.Response{}, advancesTime: map[string]bool{}, hasSent: map[string]bool{}, missing: missing,
 	}
 }
 
@@ -181,8 +181,8 @@ func (s *search) run(writer, reader *rest.Client, sequences int, log Log) error 
 	var inconclusive *execution
 	var unfinished []string
 	for i := range sequences {
-		if s.format = formats[i%len(formats)]; s.resemblances() != nil {
-			s.format, s.alike = 0, &resemblances[i]
+		if s.format = formats[i%len(formats)]; s.suffixPairs() != nil {
+			s.format, s.similar = 0, &suffixPairs[i]
 		}
 		// Behind a balancer, each new pair of connections is a chance to reach two nodes.
 		s.writer, s.reader = writer.WithOwnConnections(), reader.WithOwnConnections()
@@ -203,14 +203,14 @@ func (s *search) run(writer, reader *rest.Client, sequences int, log Log) error 
 	if log == nil {
 		problems, violations = append(problems, violations...), nil
 	}
-	maps.DeleteFunc(s.refusals, func(feature string, _ rest.Response) bool { return s.works[feature] })
-	refused := slices.Sorted(maps.Keys(s.refusals))
+	maps.DeleteFunc(s.rejections, func(feature string, _ rest.Response) bool { return s.works[feature] })
+	rejected := slices.Sorted(maps.Keys(s.rejections))
 	slices.SortStableFunc(problems, func(a, b *problem) int { return cmp.Or(b.level.Rank()-a.level.Rank(), b.harm.Rank()-a.harm.Rank()) })
-	outcome := s.describeRefusals(refused)
+	outcome := s.describeRejections(rejected)
 	if inconclusive != nil && (problems == nil || problems[0].level == runner.Quality) {
 		s.parent.Calls, outcome = inconclusive.calls, inconclusive.err
 	} else if problems != nil {
-		outcome = s.report(problems, refused, unfinished)
+		outcome = s.report(problems, rejected, unfinished)
 	}
 	for _, p := range violations {
 		log(p.violation, func() (string, []rest.Call) {
@@ -224,7 +224,7 @@ func (s *search) run(writer, reader *rest.Client, sequences int, log Log) error 
 // sequenceNames names the sequences with the numbers from first to before end.
 func (s *search) sequenceNames(first, end int) (names []string) {
 	for i := first; i < end; i++ {
-		if s.resemblances() != nil {
+		if s.suffixPairs() != nil {
 			names = append(names, fmt.Sprint("sequence ", i+1))
 		} else {
 			names = append(names, fmt.Sprint("format ", formats[i%len(formats)]))
@@ -260,9 +260,9 @@ func (s *search) report(problems []*problem, untested, unfinished []string) erro
 	return outcome
 }
 
-// describeRefusals returns the outcome of a case without a problem. Sequences of refused steps prove nothing.
-func (s *search) describeRefusals(steps []string) error {
-	if got, refused := s.refusals["create-table"]; refused {
+// describeRejections returns the outcome of a case without a problem. Sequences of refused steps prove nothing.
+func (s *search) describeRejections(steps []string) error {
+	if got, rejected := s.rejections["create-table"]; rejected {
 		return runner.PrerequisiteFailed("createTable", got)
 	}
 	if !s.works[s.needs] {

@@ -13,9 +13,9 @@ func addVersion(v *entry, s step, id, schemaID int) *commit {
 	version, c := rest.ViewVersion(id, "sales", sql), &commit{}
 	if version["schema-id"] = schemaID; schemaID == lastAdded {
 		schema = structOf(1, fmt.Sprint(addedPrefix, s.id))
-		c.updates = []members{{"action": "add-schema", "schema": schema.asSchema(nextID(v.Metadata.Schemas)), "last-column-id": 1}}
+		c.updates = []jsonObject{{"action": "add-schema", "schema": schema.asSchema(nextID(v.Metadata.Schemas)), "last-column-id": 1}}
 	}
-	c.updates = append(c.updates, members{"action": "add-view-version", "view-version": version})
+	c.updates = append(c.updates, jsonObject{"action": "add-view-version", "view-version": version})
 	c.apply = func(f facts) {
 		f.setColumns(schema)
 		f["sql"] = sql
@@ -24,7 +24,7 @@ func addVersion(v *entry, s step, id, schemaID int) *commit {
 }
 
 func makeCurrent(c *commit) *commit {
-	c.updates = append(c.updates, members{"action": "set-current-view-version", "view-version-id": lastAdded})
+	c.updates = append(c.updates, jsonObject{"action": "set-current-view-version", "view-version-id": lastAdded})
 	return c
 }
 
@@ -60,7 +60,7 @@ func addUnusedVersion(v *entry, s step) *commit {
 
 func useEarlierVersion(v *entry, s step) *commit {
 	return withOther(s, v.Metadata.Versions, v.Metadata.VersionID, func(version viewVersion) *commit {
-		return &commit{updates: []members{{"action": "set-current-view-version", "view-version-id": version.ID}}, apply: func(f facts) {
+		return &commit{updates: []jsonObject{{"action": "set-current-view-version", "view-version-id": version.ID}}, apply: func(f facts) {
 			f.setColumns(v.Metadata.schema(version.SchemaID))
 			f["sql"] = version.sql()
 		}}

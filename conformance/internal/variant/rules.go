@@ -14,19 +14,19 @@ type rule struct {
 	places string
 	reason string
 
-	// neededFrom is the first format version in which the member must be present. In earlier ones, it keeps its value. Optional.
-	neededFrom int
+	// requiredFrom is the first format version in which the member must be present. In earlier ones, it keeps its value. Optional.
+	requiredFrom int
 	// fixed means that the member keeps the value of the sample, and notAdded that a sample without it does not get it.
 	fixed, notAdded bool
 	// only replaces the values that the schema gives, and more adds to them.
 	only, more []value
-	// invalid contains the labels of values that are not sent, and refusable of those that a server may refuse. "*" means all.
-	invalid, refusable string
+	// invalid contains the labels of values that are not sent, and mayReject of those that a server may refuse. "*" means all.
+	invalid, mayReject string
 	// links contains the names of the members that refer to the same thing, and so must change together.
 	links string
 }
 
-func (r rule) isNeeded(format int) bool { return r.neededFrom > 0 && format >= r.neededFrom }
+func (r rule) isRequired(format int) bool { return r.requiredFrom > 0 && format >= r.requiredFrom }
 
 func hasLabel(labels, label string) bool {
 	return labels == "*" || slices.Contains(strings.Fields(labels), label)
@@ -50,23 +50,23 @@ var rules = []rule{
 			"CreateNamespaceRequest.namespace[] CreateTableRequest.name CreateViewRequest.name RegisterTableRequest.name RegisterViewRequest.name",
 		fixed: true, reason: "a server may refuse unusual names, which the cases name-* test",
 	},
-	{places: "query.parent", neededFrom: 1, fixed: true, reason: "it selects the list"},
-	{places: "commitTransaction:CommitTableRequest.identifier", neededFrom: 1, reason: "each change of a transaction must name its table"},
-	{places: "CommitTransactionRequest.table-changes", refusable: "empty", reason: "the spec does not define a transaction without changes"},
+	{places: "query.parent", requiredFrom: 1, fixed: true, reason: "it selects the list"},
+	{places: "commitTransaction:CommitTableRequest.identifier", requiredFrom: 1, reason: "each change of a transaction must name its table"},
+	{places: "CommitTransactionRequest.table-changes", mayReject: "empty", reason: "the spec does not define a transaction without changes"},
 	{
 		places: "CreateTableRequest.location CreateViewRequest.location SetLocationUpdate.location RegisterTableRequest.metadata-location " +
 			"RegisterViewRequest.metadata-location Snapshot.manifest-list StatisticsFile.statistics-path PartitionStatisticsFile.statistics-path",
 		fixed: true, reason: "a location must be in the server's storage",
 	},
 	{places: "CreateTableRequest.stage-create", fixed: true, reason: "true creates no table; staged tables have their own samples"},
-	{places: "RegisterTableRequest.overwrite", refusable: "true", reason: "a server need not overwrite tables"},
-	{places: "query.purgeRequested", refusable: "true", reason: "a server need not purge tables"},
+	{places: "RegisterTableRequest.overwrite", mayReject: "true", reason: "a server need not overwrite tables"},
+	{places: "query.purgeRequested", mayReject: "true", reason: "a server need not purge tables"},
 	{places: "header.Idempotency-Key", fixed: true, reason: "the catalog suite sends no keys"},
 	{places: "header.If-None-Match", only: []value{{"unknown", `"conform"`}, {"weak", `W/"conform"`}}, reason: "HTTP defines the form of an ETag"},
 	{places: "header.X-Iceberg-Access-Delegation", invalid: "empty", reason: "a header without a value requests no mechanism"},
 	{places: "query.pageToken query.planId", fixed: true, reason: "only the server can issue a value"},
 	{
-		places: "query.referenced-by", only: []value{{"views", "conform\x1fouter,conform\x1finner"}}, refusable: "*",
+		places: "query.referenced-by", only: []value{{"views", "conform\x1fouter,conform\x1finner"}}, mayReject: "*",
 		reason: "the value is a list of views, which a server may look up",
 	},
 	{places: "ReportMetricsRequest.report-type SQLViewRepresentation.type", fixed: true, reason: "it selects the schema of the object"},
@@ -88,7 +88,7 @@ var rules = []rule{
 		places: "Snapshot.snapshot-id Snapshot.parent-snapshot-id SnapshotReference.snapshot-id AssertRefSnapshotId.snapshot-id " +
 			"RemoveSnapshotsUpdate.snapshot-ids[] StatisticsFile.snapshot-id RemoveStatisticsUpdate.snapshot-id " +
 			"PartitionStatisticsFile.snapshot-id RemovePartitionStatisticsUpdate.snapshot-id",
-		links: "snapshot-id parent-snapshot-id snapshot-ids", notAdded: true, more: []value{{"negative", number(-beyondFloat)}}, refusable: "zero negative",
+		links: "snapshot-id parent-snapshot-id snapshot-ids", notAdded: true, more: []value{{"negative", number(-firstInexactFloat)}}, mayReject: "zero negative",
 		reason: "a snapshot ID is any long, but the table spec recommends positive ones",
 	},
 	{places: "SetStatisticsUpdate.snapshot-id BlobMetadata.snapshot-id", fixed: true, reason: "it changes with the snapshot ID of the statistics file"},
@@ -108,11 +108,11 @@ var rules = []rule{
 
 	// Schemas, partition specs and sort orders.
 	{
-		places: "Schema.schema-id PartitionSpec.spec-id SortOrder.order-id ViewVersion.version-id", only: []value{{"unused", number(42)}}, refusable: "*",
+		places: "Schema.schema-id PartitionSpec.spec-id SortOrder.order-id ViewVersion.version-id", only: []value{{"unused", number(42)}}, mayReject: "*",
 		reason: "the server assigns the ID, and may insist on the next one",
 	},
 	{
-		places: "StructField.id", only: []value{{"max", number(math.MaxInt32 - 200)}}, refusable: "*", links: "id last-column-id",
+		places: "StructField.id", only: []value{{"max", number(math.MaxInt32 - 200)}}, mayReject: "*", links: "id last-column-id",
 		reason: "the table spec reserves the 200 highest IDs, and a server may insist on the next one",
 	},
 	{
@@ -126,23 +126,23 @@ var rules = []rule{
 	{places: "updateTable:StructField.required", fixed: true, reason: "a new required column needs a default value"},
 	{places: "StructType.fields", invalid: "empty", reason: "partitions, sort orders and identifiers need their columns"},
 	{places: "updateTable:PartitionSpec.fields", invalid: "empty", reason: "the table has this spec already, so a writer must not add it"},
-	{places: "StructField.name PartitionField.name", refusable: "unicode punctuation", reason: "a server may refuse unusual names"},
+	{places: "StructField.name PartitionField.name", mayReject: "unicode punctuation", reason: "a server may refuse unusual names"},
 	{places: "SortOrder.fields", invalid: "empty", reason: "only the order with the ID 0 is unsorted"},
 
 	// Snapshots and refs.
 	{
-		places: "Snapshot.sequence-number", neededFrom: 2, notAdded: true, only: []value{{"large", number(beyondFloat)}}, refusable: "*",
+		places: "Snapshot.sequence-number", requiredFrom: 2, notAdded: true, only: []value{{"large", number(firstInexactFloat)}}, mayReject: "*",
 		reason: "formats 2 and 3 require a number above the last one, and a server may insist on the next one",
 	},
-	{places: "Snapshot.first-row-id", neededFrom: 3, fixed: true, reason: "format 3 requires the next row ID of the table"},
-	{places: "Snapshot.added-rows", neededFrom: 3, notAdded: true, invalid: "max", reason: "only format 3 has it, and adds it to the next row ID"},
+	{places: "Snapshot.first-row-id", requiredFrom: 3, fixed: true, reason: "format 3 requires the next row ID of the table"},
+	{places: "Snapshot.added-rows", requiredFrom: 3, notAdded: true, invalid: "max", reason: "only format 3 has it, and adds it to the next row ID"},
 	{places: "SnapshotReference.type", fixed: true, reason: "a tag lacks members of a branch, so each type has its own sample"},
 	{places: "SnapshotReference.max-ref-age-ms", invalid: "zero", more: []value{{"one", number(1)}}, reason: "it must be positive"},
 	{
 		places: "SnapshotReference.max-snapshot-age-ms SnapshotReference.min-snapshots-to-keep", notAdded: true, invalid: "zero",
 		more: []value{{"one", number(1)}}, reason: "it must be positive, and only a branch has it",
 	},
-	{places: "BlobMetadata.type", refusable: "*", reason: "the Puffin spec lists the types of blobs"},
+	{places: "BlobMetadata.type", mayReject: "*", reason: "the Puffin spec lists the types of blobs"},
 	{places: "StatisticsFile.file-size-in-bytes", invalid: "zero", reason: "a file is larger than its footer"},
 	{
 		places: "StatisticsFile.file-footer-size-in-bytes PartitionStatisticsFile.file-size-in-bytes", only: []value{{"large", number(1 << 32)}},
@@ -152,7 +152,7 @@ var rules = []rule{
 	// Views.
 	{places: "ViewVersion.representations", invalid: "empty", reason: "a version needs a definition"},
 	{
-		places: "replaceView:SQLViewRepresentation.dialect", refusable: "*", reason: "a server may keep a view from losing a dialect",
+		places: "replaceView:SQLViewRepresentation.dialect", mayReject: "*", reason: "a server may keep a view from losing a dialect",
 		only: []value{{"replaces-spark", "trino"}, {"unusual-replaces-spark", unicodeText + punctuationText}},
 	},
 	{places: "ViewVersion.default-catalog", invalid: "empty", reason: "the view spec expresses no catalog by a missing member"},
@@ -165,15 +165,15 @@ var rules = []rule{
 	{places: "CounterResult.unit", only: []value{{"bytes", "bytes"}}, reason: "the spec lists no units, so a server may know only those of Iceberg's library"},
 	{places: "TimerResult.time-unit", only: []value{{"milliseconds", "milliseconds"}}, reason: "as for the unit of a counter"},
 	{
-		places: "ScanReport.filter PlanTableScanRequest.filter", only: filters, refusable: "reference",
+		places: "ScanReport.filter PlanTableScanRequest.filter", only: filters, mayReject: "reference",
 		reason: "a predicate must fit the columns, and the form with references is newer than the released servers",
 	},
 	{
 		places: "ComparisonPredicate.term ComparisonPredicate.value ComparisonPredicate.left ComparisonPredicate.right UnaryPredicate.term " +
-			"UnaryPredicate.child", neededFrom: 1, fixed: true, reason: "a predicate needs its operands in exactly one of the two forms",
+			"UnaryPredicate.child", requiredFrom: 1, fixed: true, reason: "a predicate needs its operands in exactly one of the two forms",
 	},
 	{places: "planTableScan:UnaryPredicate.type", invalid: "is-nan not-nan", reason: "only floating-point columns can be NaN"},
-	{places: "PlanTableScanRequest.select PlanTableScanRequest.min-rows-requested", refusable: "empty zero", reason: "the spec does not define a scan for nothing"},
+	{places: "PlanTableScanRequest.select PlanTableScanRequest.min-rows-requested", mayReject: "empty zero", reason: "the spec does not define a scan for nothing"},
 }
 
 // filters are predicates for a table with the columns id and text.

@@ -15,15 +15,15 @@ type object = map[string]any
 
 // schema is the union of all parts of the spec that describe one value.
 type schema struct {
-	keywords object
-	members  map[string]member
-	required []any
+	keywords   object
+	properties map[string]propertySchema
+	required   []any
 	// subtype is the value of the discriminator, such as the action of an update, or "".
 	subtype string
 }
 
-// member is a property of a schema. Its place is SCHEMA.NAME, after the schema that declares it.
-type member struct {
+// propertySchema is a property of a schema. Its place is SCHEMA.NAME, after the schema that declares it.
+type propertySchema struct {
 	node  any
 	place string
 }
@@ -44,7 +44,7 @@ func (s *Spec) resolve(node any) object {
 // flatten returns the schema of a value. The value selects among alternatives. Members of a schema without a name get
 // their place from the owner.
 func (s *Spec) flatten(node any, owner string, value any) schema {
-	result := schema{keywords: object{}, members: map[string]member{}}
+	result := schema{keywords: object{}, properties: map[string]propertySchema{}}
 	s.merge(&result, rest.AsObject(node), owner, value)
 	return result
 }
@@ -65,7 +65,7 @@ func (s *Spec) merge(into *schema, node object, owner string, value any) {
 	maps.Copy(into.keywords, node)
 	into.required = append(into.required, rest.AsList(node["required"])...)
 	for name, property := range rest.AsObject(node["properties"]) {
-		into.members[name] = member{property, owner + "." + name}
+		into.properties[name] = propertySchema{property, owner + "." + name}
 	}
 	// A subtype includes its base, so the discriminator counts only once.
 	if name, ok := rest.AsObject(node["discriminator"])["propertyName"].(string); ok && into.subtype == "" {
@@ -81,7 +81,7 @@ func (s *Spec) fits(alternative schema, value any) bool {
 	if !alternative.allows(value) {
 		return false
 	}
-	for name, m := range alternative.members {
+	for name, m := range alternative.properties {
 		child, isPresent := rest.AsObject(value)[name]
 		if !isPresent && slices.Contains(alternative.required, any(name)) {
 			return false
@@ -119,7 +119,7 @@ func (s schema) allows(value any) bool {
 
 // requestSchema describes the parameters and the body of an operation as the members of one object.
 func (s *Spec) requestSchema(operation string) (request schema) {
-	request = schema{members: map[string]member{}, required: []any{Body, Query, Header}}
+	request = schema{properties: map[string]propertySchema{}, required: []any{Body, Query, Header}}
 	for _, item := range rest.AsObject(s.document["paths"]) {
 		for _, node := range rest.AsObject(item) {
 			op := rest.AsObject(node)
@@ -127,10 +127,10 @@ func (s *Spec) requestSchema(operation string) (request schema) {
 				continue
 			}
 			content := rest.AsObject(rest.AsObject(s.resolve(op["requestBody"])["content"])["application/json"])
-			request.members[Body] = member{content["schema"], Body}
+			request.properties[Body] = propertySchema{content["schema"], Body}
 			parameters := slices.Concat(rest.AsList(rest.AsObject(item)["parameters"]), rest.AsList(op["parameters"]))
 			for _, in := range []string{Query, Header} {
-				request.members[in] = member{s.parameterSchema(parameters, in), in}
+				request.properties[in] = propertySchema{s.parameterSchema(parameters, in), in}
 			}
 		}
 	}

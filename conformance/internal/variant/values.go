@@ -18,8 +18,8 @@ type value struct {
 }
 
 const (
-	// beyondFloat is the smallest integer that changes if a server reads it as a floating-point number.
-	beyondFloat = 1<<53 + 1
+	// firstInexactFloat is the smallest integer that changes if a server reads it as a floating-point number.
+	firstInexactFloat = 1<<53 + 1
 	// unicodeText has characters of two, three and four bytes.
 	unicodeText     = "grün 雪 🧊"
 	punctuationText = `Conform.a-b/c d'e%"`
@@ -67,7 +67,7 @@ func integerBoundaries(of schema) []value {
 	if n, ok := of.keywords["maximum"].(int); ok {
 		highest.json = number(int64(n))
 	} else if of.keywords["format"] == "int64" {
-		return []value{highest, {"large", number(beyondFloat)}, lowest}
+		return []value{highest, {"large", number(firstInexactFloat)}, lowest}
 	}
 	return []value{highest, lowest}
 }

@@ -95,7 +95,7 @@ func (s *Spec) Derive(sample Sample) []Variant {
 	request := s.requestSchema(sample.Operation)
 	for _, part := range []string{Body, Query, Header} {
 		at := Variant{Place: part, path: []string{part}}
-		w.visitParts(at, s.flatten(request.members[part].node, part, sample.Request[part]), sample.Request[part])
+		w.visitChildren(at, s.flatten(request.properties[part].node, part, sample.Request[part]), sample.Request[part])
 	}
 	return w.variants
 }
@@ -108,31 +108,31 @@ type walker struct {
 	variants []Variant
 }
 
-func (v Variant) child(step, member, place string) Variant {
-	return Variant{Subtype: v.Subtype, Member: strings.Trim(v.Member+"."+member, "."), Place: place, path: append(slices.Clone(v.path), step)}
+func (v Variant) child(step, field, place string) Variant {
+	return Variant{Subtype: v.Subtype, Member: strings.Trim(v.Member+"."+field, "."), Place: place, path: append(slices.Clone(v.path), step)}
 }
 
-// visitParts visits the members of an object, or the elements of a list.
-func (w *walker) visitParts(at Variant, of schema, current any) {
+// visitChildren visits the members of an object, or the elements of a list.
+func (w *walker) visitChildren(at Variant, of schema, current any) {
 	for i, element := range slices.Backward(rest.AsList(current)) {
 		child := at.child(strconv.Itoa(i), "", at.Place+"[]")
 		w.visit(child, of.keywords["items"], element, false)
 	}
-	members := rest.AsObject(current)
-	if members == nil {
+	fields := rest.AsObject(current)
+	if fields == nil {
 		return
 	}
 	if of.subtype != "" {
 		at.Subtype, at.Member = of.subtype, ""
 	}
-	for _, name := range slices.Sorted(maps.Keys(of.members)) {
-		m := of.members[name]
-		w.visit(at.child(name, name, m.place), m.node, members[name], !slices.Contains(of.required, any(name)))
+	for _, name := range slices.Sorted(maps.Keys(of.properties)) {
+		m := of.properties[name]
+		w.visit(at.child(name, name, m.place), m.node, fields[name], !slices.Contains(of.required, any(name)))
 	}
-	for _, name := range slices.Sorted(maps.Keys(members)) {
+	for _, name := range slices.Sorted(maps.Keys(fields)) {
 		// Each value of a map can match another alternative.
-		if _, isDeclared := of.members[name]; !isDeclared && rest.AsObject(members[name]) != nil {
-			w.visit(at.child(name, name, at.Place+"[]"), of.keywords["additionalProperties"], members[name], false)
+		if _, isDeclared := of.properties[name]; !isDeclared && rest.AsObject(fields[name]) != nil {
+			w.visit(at.child(name, name, at.Place+"[]"), of.keywords["additionalProperties"], fields[name], false)
 		}
 	}
 }
@@ -144,15 +144,15 @@ func (w *walker) visit(at Variant, node, current any, isOptional bool) {
 		w.seen[key] = true
 		w.vary(at, of, current, isOptional)
 	}
-	w.visitParts(at, of, current)
+	w.visitChildren(at, of, current)
 }
 
 func (w *walker) vary(at Variant, of schema, current any, isOptional bool) {
 	r := findRule(w.Operation, at.Place)
-	if isOptional && current != nil && !r.isNeeded(w.Format) {
+	if isOptional && current != nil && !r.isRequired(w.Format) {
 		w.variants = append(w.variants, at)
 	}
-	if r.fixed || w.Format < r.neededFrom || current == nil && (r.notAdded || !isOptional) {
+	if r.fixed || w.Format < r.requiredFrom || current == nil && (r.notAdded || !isOptional) {
 		return
 	}
 	values := r.only
@@ -162,7 +162,7 @@ func (w *walker) vary(at Variant, of schema, current any, isOptional bool) {
 	for _, v := range values {
 		if !hasLabel(r.invalid, v.label) && !reflect.DeepEqual(v.json, current) {
 			changed := at
-			changed.Label, changed.Value, changed.Refusable = v.label, v.json, hasLabel(r.refusable, v.label)
+			changed.Label, changed.Value, changed.Refusable = v.label, v.json, hasLabel(r.mayReject, v.label)
 			changed.replaced, changed.links = current, strings.Fields(r.links)
 			w.variants = append(w.variants, changed)
 		}
@@ -192,14 +192,14 @@ func (v Variant) applyAt(parent any, path []string) any {
 		}
 		return list
 	}
-	members := rest.AsObject(parent)
-	if members == nil {
-		members = object{}
+	fields := rest.AsObject(parent)
+	if fields == nil {
+		fields = object{}
 	}
-	if members[path[0]] = v.applyAt(members[path[0]], path[1:]); len(path) == 1 && v.Omits() {
-		delete(members, path[0])
+	if fields[path[0]] = v.applyAt(fields[path[0]], path[1:]); len(path) == 1 && v.Omits() {
+		delete(fields, path[0])
 	}
-	return members
+	return fields
 }
 
 // Relink changes the other members that refer to the changed value, such as the snapshot ID of a branch. Call it for
@@ -208,10 +208,10 @@ func (v Variant) Relink(request any) {
 	for _, element := range rest.AsList(request) {
 		v.Relink(element)
 	}
-	members := rest.AsObject(request)
-	for name, child := range members {
+	fields := rest.AsObject(request)
+	for name, child := range fields {
 		if v.replaced != nil && slices.Contains(v.links, name) {
-			members[name] = v.replace(child)
+			fields[name] = v.replace(child)
 		}
 		v.Relink(child)
 	}

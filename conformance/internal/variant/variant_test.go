@@ -113,7 +113,7 @@ func TestRules(t *testing.T) {
 	for _, r := range rules {
 		for place := range strings.FieldsSeq(r.places) {
 			owner, name, _ := strings.Cut(strings.TrimSuffix(place[strings.Index(place, ":")+1:], "[]"), ".")
-			_, exists := s.flatten(object{"$ref": "#/components/schemas/" + owner}, "", nil).members[name]
+			_, exists := s.flatten(object{"$ref": "#/components/schemas/" + owner}, "", nil).properties[name]
 			if owner == Query || owner == Header {
 				exists = strings.Contains(string(spec.Document()), "name: "+name+"\n")
 			}

@@ -25,7 +25,7 @@ func (s *Spec) CheckResponse(operationID string, status int, header http.Header,
 		if status < http.StatusBadRequest {
 			return violations
 		}
-		lower(violations, Tolerated)
+		capSeverity(violations, Tolerated)
 	}
 	if ref == "" || op.method == http.MethodHead {
 		return violations
@@ -33,9 +33,9 @@ func (s *Spec) CheckResponse(operationID string, status int, header http.Header,
 	violations = append(violations, s.checkContent(ref, status, header, text)...)
 	switch {
 	case mediaType(header) != jsonType && (status == http.StatusBadRequest || !exact):
-		lower(violations, Tolerated)
+		capSeverity(violations, Tolerated)
 	case status >= http.StatusInternalServerError:
-		lower(violations, Minor) // the error page of a web server is no second fault, besides the 5xx
+		capSeverity(violations, Minor) // the error page of a web server is no second fault, besides the 5xx
 	}
 	return violations
 }
@@ -68,12 +68,12 @@ func (s *Spec) checkBody(ref string, body any) []Violation {
 	if serious := s.validate(ref, body); len(serious) > 0 {
 		return serious
 	}
-	lower(violations, Minor)
+	capSeverity(violations, Minor)
 	return violations
 }
 
-// lower limits the severity of violations.
-func lower(violations []Violation, limit Severity) {
+// capSeverity limits the severity of violations.
+func capSeverity(violations []Violation, limit Severity) {
 	for i := range violations {
 		violations[i].Severity = min(violations[i].Severity, limit)
 	}

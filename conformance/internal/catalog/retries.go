@@ -5,33 +5,33 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
-// repeatCases send a commit twice without a key, as some engines do after a lost response. The spec allows 409, but the
+// retryCases send a commit twice without a key, as some engines do after a lost response. The spec allows 409, but the
 // engine then deletes the files of a commit that was applied.
-var repeatCases = []definition{
+var retryCases = []definition{
 	newCase("updateTable/repeat-first-append", quality, "response 409", "retrying a table's first append without a key does not return a 4xx", func(r *caseRun) {
 		o := r.newTableWithSnapshots(0)
-		r.repeat(o, o.appendRequest(1), 0)
+		r.retryCommit(o, o.appendRequest(1), 0)
 	}),
 	newCase("updateTable/repeat-append", quality, "response 409", "retrying a later append without a key does not return a 4xx", func(r *caseRun) {
 		o := r.newTableWithSnapshots(1)
-		r.repeat(o, o.appendRequest(2), 0)
+		r.retryCommit(o, o.appendRequest(2), 0)
 	}),
 	newCase("updateTable/repeat-overtaken", quality, "response 409", "retrying an append without a key, after another client's append, does not return a 4xx", func(r *caseRun) {
 		o := r.newTableWithSnapshots(0)
-		r.repeat(o, o.appendRequest(1), 2)
+		r.retryCommit(o, o.appendRequest(1), 2)
 	}),
 	newCase("updateTable/repeat-staged", quality, "response 409", "retrying a staged table's commit without a key does not return a 4xx", func(r *caseRun) {
 		o := r.stage(r.newTableWithSnapshots(0).sibling(rest.Tables, "two"))
-		r.repeat(o, o.stagedCommit(appendSnapshot(1)), 0)
+		r.retryCommit(o, o.stagedCommit(appendSnapshot(1)), 0)
 	}),
 	newCase("commitTransaction/repeat-append", quality, "response 409", "retrying a transaction without a key does not return a 4xx", func(r *caseRun) {
 		a, b := r.newTablePair()
-		r.repeat(a, transaction(a.appendRequest(1).Body, b.appendRequest(1).Body), 0)
+		r.retryCommit(a, transaction(a.appendRequest(1).Body, b.appendRequest(1).Body), 0)
 	}),
 }
 
-// repeat sends a commit twice. If nextSnapshot is not 0, it appends that snapshot in between.
-func (r *caseRun) repeat(o *object, commit rest.Request, nextSnapshot int64) {
+// retryCommit sends a commit twice. If nextSnapshot is not 0, it appends that snapshot in between.
+func (r *caseRun) retryCommit(o *object, commit rest.Request, nextSnapshot int64) {
 	r.prepare(commit)
 	if nextSnapshot != 0 {
 		r.load(o)

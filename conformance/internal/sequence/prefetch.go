@@ -12,9 +12,9 @@ type readKey struct{ method, path, query string }
 
 func keyOf(q rest.Request) readKey { return readKey{q.Method, q.Path, q.Query} }
 
-// readAhead sends the reads of a check at the same time if the server is distant. The check then takes their responses
+// prefetch sends the reads of a check at the same time if the server is distant. The check then takes their responses
 // from e.ahead in its usual order, so it finds the same problem as on a near server.
-func (e *execution) readAhead(last step, isFull bool) {
+func (e *execution) prefetch(last step, isFull bool) {
 	if e.session.Width() == 1 || e.hasEnded() {
 		return
 	}
@@ -26,9 +26,9 @@ func (e *execution) readAhead(last step, isFull bool) {
 	responses := make([]rest.Response, len(reads))
 	e.session.Each(len(reads), func(i int) { responses[i] = e.session.Send(reads[i], rest.SendOptions{Via: e.reader}) })
 
-	e.ahead = map[readKey]rest.Response{}
+	e.prefetched = map[readKey]rest.Response{}
 	for i, q := range reads {
-		e.ahead[keyOf(q)] = responses[i]
+		e.prefetched[keyOf(q)] = responses[i]
 	}
 }
 
