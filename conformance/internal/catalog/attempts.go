@@ -19,18 +19,18 @@ type trial[T any] struct {
 	id string
 	// label describes the input in findings.
 	label string
-	// mayReject is true if a server may refuse the input.
+	// mayReject is true if a conforming server may reject the input.
 	mayReject bool
 }
 
-// attempt is the result of a part of a case.
+// attempt is the result of running one part of a case in isolation.
 type attempt struct {
 	runner.Result
 	err   error
 	calls []rest.Call
 }
 
-// try runs a part of the case, and returns its problem instead of ending the case.
+// try runs part of the case and returns its result without ending the case.
 func (r *caseRun) try(part func()) attempt {
 	earlier := slices.Clone(r.Calls)
 	part()
@@ -39,20 +39,21 @@ func (r *caseRun) try(part func()) attempt {
 	return a
 }
 
-// endWith ends the case with the requests of an attempt, so that the report repeats only these.
+// endWith ends the case with err, keeping only the attempt's requests for the report.
 func (r *caseRun) endWith(a attempt, err error) {
 	r.Calls = a.calls
 	r.end(err)
 }
 
-// isRejection reports whether the server has responded with 4xx, or has stated that it lacks a feature.
+// isRejection reports whether the server returned a 4xx or said that it doesn't support a feature.
 func (a attempt) isRejection() bool {
 	isClientError := func(symptom string) bool { return strings.HasPrefix(symptom, "4") || symptom == "501" }
 	return a.Status == runner.Skipped || a.Harm == runner.RefusedRequest && slices.ContainsFunc(a.Symptoms, isClientError)
 }
 
 var (
-	// entryName matches the beginning of a pointer into a map. Variants rename its entries, so only their members are compared.
+	// entryName matches a pointer up to the key of a ref or property. Variants rename those keys,
+	// so symptoms are compared without them.
 	entryName = regexp.MustCompile(`^(` + runner.At + `/(?:refs|properties))/[^/]*`)
 	// entryPointer matches the pointer of the refs, the properties, or one of their entries.
 	entryPointer = regexp.MustCompile(`^(/refs|/properties)(/[^/]*)?$`)
@@ -67,7 +68,8 @@ func (a attempt) incompleteMap() string {
 	return ""
 }
 
-// explainedBy reports whether the failure of the control explains the problem of the attempt.
+// explainedBy reports whether the attempt's failure is already accounted for by the failure of the
+// control, which is the same request without the input under test.
 func (a attempt) explainedBy(control attempt) bool {
 	lacking := control.incompleteMap()
 	switch {
@@ -76,21 +78,26 @@ func (a attempt) explainedBy(control attempt) bool {
 	case a.Status != runner.Fail:
 		return true
 	case a.Harm == runner.RefusedRequest && control.Harm == runner.RefusedRequest:
-		// A control with an optional feature describes the same refusal with fewer symptoms.
+		// A control that uses an optional feature reports the same rejection with fewer symptoms.
 		return !slices.ContainsFunc(control.Symptoms, func(symptom string) bool { return !slices.Contains(a.Symptoms, symptom) })
 	}
 	return a.Harm.Rank() <= control.Harm.Rank() && !slices.ContainsFunc(a.Symptoms, func(symptom string) bool {
 		if lacking != "" && strings.HasPrefix(symptom, runner.At+lacking) {
-			return false // a server that loses the entry of the control cannot show anything about other entries
+			// If the server loses the control's entry, failures of other entries tell us nothing
+			// new.
+			return false
 		}
 		place := entryName.ReplaceAllString(symptom, "$1")
 		return !slices.ContainsFunc(control.Symptoms, func(known string) bool { return entryName.ReplaceAllString(known, "$1") == place })
 	})
 }
 
-// testGroups tests each group of inputs with one call of test, to save requests. If a group has a problem, it calls
-// test without inputs to make sure that they are the cause, and then with each input alone. Only these results count.
-// The case with the name controlCase reports a failure without inputs. Inputs that fail in the same way stay unjudged.
+// testGroups calls test once per group of inputs, to save requests. If a group fails, it runs a
+// control (test with no inputs) to confirm that the inputs are the cause, and then tries each input
+// alone; only those individual results count.
+//
+// A failing control is reported by the case named controlCase. Inputs that fail in the same way as
+// the control count as untested.
 func testGroups[T any](r *caseRun, controlCase string, groups [][]trial[T], test func(inputs []T)) {
 	if r.Err != nil {
 		return
@@ -137,7 +144,7 @@ func testGroups[T any](r *caseRun, controlCase string, groups [][]trial[T], test
 	results.conclude(r, controlCase)
 }
 
-// reportControls ends the case with the worst of the failed controls, and with the symptoms of all.
+// reportControls ends the case with the worst failed control and the symptoms of all of them.
 func (r *caseRun) reportControls(failed []attempt) {
 	worst := slices.MaxFunc(failed, func(a, b attempt) int { return cmp.Or(a.Compare(b.Result), slices.Compare(a.Symptoms, b.Symptoms)) })
 	outcome := worst.Harm.Failf("%s", worst.Finding).At(worst.Level).WithMarkOf(worst.Result)
@@ -147,12 +154,13 @@ func (r *caseRun) reportControls(failed []attempt) {
 	r.endWith(worst, outcome)
 }
 
-// trialResults collects the results of single inputs.
+// trialResults accumulates the results of individual inputs.
 type trialResults struct {
 	passed                     int
-	rejected, failed, unjudged []string          // the IDs of inputs
+	rejected, failed, unjudged []string          // input IDs
 	labels                     map[string]string // by ID
-	// worst is the failure with the highest level and the worst harm. It is the first one in failed.
+	// worst is the failure with the highest level and the greatest harm. Its ID comes first in
+	// failed.
 	worst, inconclusive attempt
 }
 

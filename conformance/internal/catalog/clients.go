@@ -7,14 +7,14 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
-// clientCases test responses that the schemas allow, but that a known client cannot use. The requirements come from the
-// response classes of PyIceberg 0.12 and from ErrorHandlers of Iceberg 1.11.
+// clientCases detect responses that are valid under the schemas but break a known client. The
+// requirements come from PyIceberg 0.12's response classes and Iceberg 1.11's ErrorHandlers.
 func clientCases() (cases []definition) {
-	// Only the examples of the spec have these members.
+	// The spec shows these fields in its examples, but doesn't require them.
 	needs := func(operation, field string, request func(*caseRun) rest.Request) {
 		cases = append(cases, newCase(operation+"/client-"+field, quality, "response 200", "an empty "+field+" list is returned as [], as PyIceberg requires",
 			func(r *caseRun) {
-				// Other cases report a request that fails.
+				// A failed request is reported by other cases.
 				if got := r.send(request(r)); !got.OK() {
 					r.skipf("the request returned %d", got.Status)
 				} else if bodyOf(got)[field] == nil {
@@ -28,12 +28,13 @@ func clientCases() (cases []definition) {
 	})
 	for _, k := range []rest.Kind{rest.Tables, rest.Views} {
 		needs("list"+kindName(k)+"s", "identifiers", func(r *caseRun) rest.Request { return r.newName(k).listRequest() })
-		// The spec's text names only this type. The cases missing-* report other statuses and types.
+		// This is the only error type that the spec's prose names. The missing-* cases report other
+		// statuses and types.
 		want := "NoSuch" + kindName(k) + "Exception"
 		for verb, request := range map[string]func(*object) rest.Request{"load": func(o *object) rest.Request { return rest.Get(o.path()) }, "drop": (*object).dropRequest} {
 			cases = append(cases, newCase(verb+kindName(k)+"/client-error-type", should, "response 404", "a missing namespace returns "+want+", as the Java client requires",
 				func(r *caseRun) {
-					r.newNamespace() // a principal without rights makes the case inconclusive
+					r.newNamespace() // inconclusive if the principal lacks permission
 					if got := r.send(request(r.inMissingNamespace(k))); got.Status != http.StatusNotFound {
 						r.skipf("the request returned %d", got.Status)
 					} else if got.Field("error", "type") == "NoSuchNamespaceException" {

@@ -53,8 +53,8 @@ func addOrder(column int) string {
 	return `{"action":"add-sort-order","sort-order":` + sortOrder(column) + `}`
 }
 
-// addSnapshot returns an update that adds a snapshot. A parent or sequence number of 0 is omitted. The manifest list
-// does not exist, because the suite has no access to the storage.
+// addSnapshot returns an add-snapshot update, omitting the parent or sequence number if it is 0.
+// The manifest list doesn't exist, because the suite has no access to storage.
 func addSnapshot(id, parent, sequence int64, more ...string) string {
 	if parent != 0 {
 		more = append(more, fmt.Sprint(`"parent-snapshot-id":`, parent))
@@ -72,10 +72,11 @@ func setRef(name, refType string, id int64) string {
 
 func setMain(id int64) string { return setRef("main", "branch", id) }
 
-// appendSnapshot returns the updates that add the n-th snapshot to the main branch. Its ID is n.
+// appendSnapshot returns the updates that append the nth snapshot, with ID n, to the main branch.
 func appendSnapshot(n int64) string { return join(addSnapshot(n, n-1, n), setMain(n)) }
 
-// assertMain returns the requirement that the main branch is at a snapshot, or that it is missing if the ID is 0.
+// assertMain returns a requirement that main points to the given snapshot or, if id is 0, doesn't
+// exist.
 func assertMain(id int64) string {
 	requirement := jsonObject{"type": "assert-ref-snapshot-id", "ref": "main", "snapshot-id": nil}
 	if id != 0 {
@@ -88,7 +89,7 @@ func isAtSnapshot(id int64) string {
 	return fmt.Sprintf(`{"current-snapshot-id":%d,"snapshots":[{"snapshot-id":%[1]d}]}`, id)
 }
 
-// appendRequest returns the commit of the n-th snapshot, as a client sends it.
+// appendRequest returns the commit that a client would send to append the nth snapshot.
 func (o *object) appendRequest(n int64) rest.Request {
 	return o.commitRequest(assertMain(n-1), appendSnapshot(n))
 }
@@ -102,41 +103,45 @@ func (r *caseRun) newTableWithSnapshots(n int64) *object {
 	return o
 }
 
-// covering returns the case as the test of a type of update or requirement.
+// covering marks the case as the test for the named update or requirement type.
 func (d definition) covering(name string) definition {
 	d.Covers = name
 	return d
 }
 
-// commitCase is a case that sends one commit to a new table or view. Its JSON can contain the variables of object.expand.
+// commitCase describes a case that sends one commit to a new table or view. Its JSON may use the
+// variables that object.expand substitutes.
 type commitCase struct {
 	id, title, source string
-	// covers is the tested type of update or requirement. Optional.
+	// covers is the update or requirement type under test, if any.
 	covers string
-	// level is must by default, and should for an invalid commit or a rule of the table spec.
+	// level defaults to must, or to should for an invalid commit or a rule from the table spec.
 	level runner.Level
-	// feature is as for tryFeature.
+	// feature names the optional feature that the commit uses, if any; see tryFeature.
 	feature string
 
-	// format is the format version of the table, and snapshots the length of its main branch. Both are optional.
+	// format is the table's format version, and snapshots is the initial length of its main branch.
+	// Both are optional.
 	format    int
 	snapshots int64
-	// firstFormat is the oldest format that has the tested rule. Optional.
+	// firstFormat, if set, is the first format version that the rule applies to.
 	firstFormat int
-	// before contains the updates of a commit that prepares the case. Optional.
+	// before holds the updates of an optional setup commit.
 	before string
 
 	requirements, updates string
 
-	// want is a pattern that the metadata must contain after the commit. gone is a pattern that it contains only before.
+	// want is a pattern that the metadata must match after the commit. gone is one that it must
+	// match before the commit, but not after.
 	want, gone string
-	// rejection is the response if the server must refuse the commit. Without want, gone and rejection, the commit is invalid.
+	// rejection is the expected error if the server must reject the commit. If want, gone and
+	// rejection are all unset, the commit is invalid and the spec names no status for it.
 	rejection *rejection
 }
 
 func (c commitCase) isInvalid() bool { return c.want == "" && c.gone == "" && c.rejection == nil }
 
-// defineCommits returns the definitions of the cases for a table or a view.
+// defineCommits turns commit cases into definitions for tables or for views.
 func defineCommits(k rest.Kind, commits ...[]commitCase) (cases []definition) {
 	for _, c := range slices.Concat(commits...) {
 		level := must
@@ -145,7 +150,8 @@ func defineCommits(k rest.Kind, commits ...[]commitCase) (cases []definition) {
 		}
 		d := newCase(commitOperation(k)+"/"+cmp.Or(c.id, c.covers), cmp.Or(c.level, level), c.source, c.title,
 			func(r *caseRun) { c.run(r, c.prepare(r, k)) }).covering(c.covers)
-		// Cases without a type of update or requirement test the protocol, unless they have snapshots or are invalid.
+		// A case that covers no update or requirement type tests only the protocol, so one format
+		// version is enough unless it has snapshots or is invalid.
 		d.inAllFormats = k == rest.Tables && c.format == 0 && d.Level != quality && (c.covers != "" || c.snapshots > 0 || c.isInvalid())
 		d.firstFormat, d.omits = c.firstFormat, strings.Fields(omittedFields[c.id])
 		cases = append(cases, d)
@@ -181,7 +187,7 @@ func (r *caseRun) requireColumnIDs(o *object) {
 	}
 }
 
-// lastSequenceNumber matches a member of patterns that format 1 lacks.
+// lastSequenceNumber matches the part of a pattern that doesn't apply to v1 tables.
 var lastSequenceNumber = regexp.MustCompile(`,"last-sequence-number":\d+`)
 
 func (c commitCase) run(r *caseRun, o *object) {
@@ -207,7 +213,8 @@ func (c commitCase) run(r *caseRun, o *object) {
 	}
 }
 
-// commitSnapshot sends a commit with a new snapshot, which must succeed unless the server misses the manifest list.
+// commitSnapshot sends a commit that adds a snapshot and expects it to succeed. The case is
+// inconclusive if the server fails because the manifest list doesn't exist.
 func (r *caseRun) commitSnapshot(q rest.Request) rest.Response {
 	got := r.send(q)
 	if got.MissesManifest() {

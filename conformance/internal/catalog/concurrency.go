@@ -12,7 +12,8 @@ import (
 	"github.com/onceberg/onceberg/internal/wait"
 )
 
-// rounds is the number of times that a case sends concurrent requests, because a race can need several attempts.
+// rounds is how many times a case repeats its concurrent requests, since a race may not show up on
+// the first try.
 const rounds = 4
 
 const concurrencySource = tableSpec + "Optimistic Concurrency"
@@ -67,8 +68,8 @@ func (r *caseRun) sendConcurrently(newRequest func(i int) rest.Request) []rest.R
 	return r.race(0, requests...)
 }
 
-// race sends requests at the same time, or each one by a gap later than the previous one. It sends no retries: the retry
-// of an applied request could be refused.
+// race sends the requests concurrently, staggering their starts by gap. It never retries, because
+// the retry of an applied request could be rejected.
 func (r *caseRun) race(gap time.Duration, requests ...rest.Request) []rest.Response {
 	for _, q := range requests {
 		if r.end(r.RequireAdvertised(q.Operation().ID)); slices.Contains(r.routes.missingOperations(r.Session), q.Operation().ID) {
@@ -81,7 +82,7 @@ func (r *caseRun) race(gap time.Duration, requests ...rest.Request) []rest.Respo
 	for i, q := range requests {
 		running.Go(func() {
 			<-start
-			_ = wait.For(r.Ctx, time.Duration(i)*gap) // SendOnce notices an interrupt
+			_ = wait.For(r.Ctx, time.Duration(i)*gap) // SendOnce handles cancellation
 			responses[i] = r.SendOnce(q, rest.SendOptions{Note: fmt.Sprint(rest.ConcurrentNote, " ", i+1)})
 		})
 	}
@@ -99,12 +100,13 @@ func (r *caseRun) race(gap time.Duration, requests ...rest.Request) []rest.Respo
 	}
 	r.contenders = append(r.contenders, processed)
 	if processed < 2 && r.Err == nil {
-		r.end(wait.For(r.Ctx, 3*rest.MinPause)) // a rate limit may allow the next round
+		r.end(wait.For(r.Ctx, 3*rest.MinPause)) // let a rate limit recover
 	}
 	return responses
 }
 
-// isThrottledOrDenied reports whether the server has refused a request because of its load or the principal.
+// isThrottledOrDenied reports whether the server rejected a request because of load or because of
+// the caller's identity.
 func isThrottledOrDenied(got rest.Response) bool { return got.IsThrottled() || got.IsCallerSpecific() }
 
 // findWinner returns the index of the only success among conflicting requests, or -1.
@@ -127,8 +129,9 @@ func (r *caseRun) testNoLostCommit(k rest.Kind) {
 		func(n int) rest.Request { return o.commitRequest("", setNumbered(n)) })
 }
 
-// expectNoLostUpdate sets different properties at the same time. The server may refuse requests, but the stored
-// properties must agree with its responses. setRequest returns the request that sets conform.N.
+// expectNoLostUpdate sets distinct properties concurrently. The server may reject any of the
+// requests, but the stored properties must agree with its responses. setRequest returns the request
+// that sets conform.N.
 func (r *caseRun) expectNoLostUpdate(load func() jsonObject, setRequest func(n int) rest.Request) {
 	responses := []rest.Response{r.prepare(setRequest(0))}
 	for range rounds {
@@ -149,7 +152,8 @@ func (r *caseRun) expectNoLostUpdate(load func() jsonObject, setRequest func(n i
 	}
 }
 
-// raceAppends appends different snapshots to the same parent at the same time. newRequest gets a commit for each table.
+// raceAppends concurrently appends different snapshots to the same parent. newRequest receives one
+// commit per table.
 func (r *caseRun) raceAppends(newRequest func(i int, commits []any) rest.Request, tables ...*object) {
 	for round := range rounds {
 		parent := r.loadCommonSnapshot(tables)
@@ -176,7 +180,8 @@ func (r *caseRun) raceAppends(newRequest func(i int, commits []any) rest.Request
 	}
 }
 
-// loadCommonSnapshot returns the ID of the current snapshot, which must be the same in all tables.
+// loadCommonSnapshot returns the current snapshot ID, and fails the case if the tables disagree on
+// it.
 func (r *caseRun) loadCommonSnapshot(tables []*object) int64 {
 	id := asInt(r.load(tables[0])["current-snapshot-id"])
 	for _, o := range tables[1:] {

@@ -45,8 +45,8 @@ var (
 	pathParameter  = regexp.MustCompile(`\{[^/]+\}`)
 )
 
-// testEndpointFormat accepts unknown paths, because servers have extensions. It refuses other spellings of the spec's
-// paths, because clients compare the text.
+// testEndpointFormat accepts unknown paths, since servers may have extensions, but fails on
+// alternative spellings of the spec's paths, since clients compare endpoints as strings.
 func testEndpointFormat(r *caseRun) {
 	endpoints := asStrings(bodyOf(r.succeed(r.Client.ConfigRequest()))["endpoints"])
 	if endpoints == nil {
@@ -81,13 +81,13 @@ func testEndpointsExist(r *caseRun) {
 	}
 }
 
-// testEndpointsComplete tries the reads that clients use only if the server advertises them.
+// testEndpointsComplete probes the read operations that clients call only if they are advertised.
 func testEndpointsComplete(r *caseRun) {
 	o := r.newObject(rest.Tables)
-	r.OnResponse = nil // the responses of a router belong to no operation
+	r.OnResponse = nil // don't check a router's responses against operation schemas
 	for _, q := range []rest.Request{head(rest.NamespacePath(o.namespace)), head(o.path()), rest.Get(rest.Views.Path(o.namespace))} {
 		if op := q.Operation(); !r.Client.Advertises(op) {
-			// Routers respond to HEAD with the 200 of GET, also without a handler.
+			// Only a 204 counts for HEAD: without a HEAD handler, routers return GET's 200.
 			if got := r.Send(q, rest.SendOptions{}); got.Status == http.StatusNoContent || bodyOf(got)["identifiers"] != nil {
 				r.failf("%s worked, but is not advertised in /v1/config, so clients won't call it", op.ID)
 			}
@@ -95,22 +95,24 @@ func testEndpointsComplete(r *caseRun) {
 	}
 }
 
-// routeProbe contains the operations for which the server has no handler.
+// routeProbe discovers which operations the server has no handler for.
 type routeProbe struct {
 	once    sync.Once
 	missing []string
-	calls   []rest.Call // to these operations
-	err     error       // of the first request without a response
+	calls   []rest.Call // requests to the missing operations
+	err     error       // from the first request that got no response
 }
 
-// missingOperations returns the operations that the run may call, but the server lacks. The first call of a run sends
-// a request to each operation, for a missing namespace or with an incomplete body.
+// missingOperations returns the operations that the run is allowed to call but the server doesn't
+// implement. The first call probes each operation with a nonexistent namespace or an incomplete
+// body.
 func (p *routeProbe) missingOperations(s *runner.Session) []string {
 	p.once.Do(func() { s.WithChild("routes", p.probe) })
 	return p.missing
 }
 
-// isUnsupportedOperation reports whether a response has the error type that the spec shows for an operation that the server lacks.
+// isUnsupportedOperation reports whether got has the error type that the spec's example uses for an
+// unimplemented operation.
 func isUnsupportedOperation(got rest.Response) bool {
 	return got.ErrorType() == "UnsupportedOperationException"
 }
@@ -123,7 +125,8 @@ func (p *routeProbe) probe(s *runner.Session) {
 		return got
 	}
 	namespace := rest.NamespacePath(s.NewNamespaceName())
-	// A 404 proves a missing handler only if the server has different responses for unknown paths and missing resources.
+	// A 404 proves that a handler is missing only if the server responds differently to unknown
+	// paths and to missing resources.
 	unknownPath := send(rest.Get(namespace + "/conform-unknown"))
 	isLikeUnknownPath := func(got rest.Response) bool {
 		return got.Status == http.StatusNotFound && got.Status == unknownPath.Status && bytes.Equal(got.Body, unknownPath.Body)

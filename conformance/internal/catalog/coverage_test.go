@@ -15,7 +15,7 @@ import (
 	"github.com/onceberg/onceberg/spec"
 )
 
-// document contains the parts of the spec that cases must cover, or can name as their source.
+// document holds the parts of the spec that cases must cover or may cite as their source.
 type document struct {
 	Paths      map[string]map[string]yaml.Node
 	Components struct {
@@ -27,7 +27,8 @@ type document struct {
 	}
 }
 
-// readSpec returns the names of the spec's operations, updates and requirements, and all valid sources.
+// readSpec returns the names of the spec's operations, updates and requirements, and every source
+// that a case may cite.
 func readSpec(t *testing.T) (subjects, sources map[string]bool) {
 	t.Helper()
 	var d document

@@ -13,13 +13,13 @@ import (
 // createCase is a case that creates a table.
 type createCase struct {
 	id, title, source string
-	// changes contains the members of the request that differ from the usual request.
+	// changes holds the JSON fields that override the default request; see object.createRequest.
 	changes string
-	// want is a pattern for the metadata. Without it, the request is invalid.
+	// want is a pattern for the resulting metadata. If it is empty, the request is invalid.
 	want string
-	// format is the format version that the case needs. Optional.
+	// format is the format version that the case requires, if any.
 	format int
-	// feature is as for tryFeature.
+	// feature names the optional feature that the request uses, if any; see tryFeature.
 	feature string
 }
 
@@ -34,7 +34,7 @@ const (
 
 var primitiveTypes = strings.Fields("boolean int long float double decimal(9,2) date time timestamp timestamptz string uuid fixed[16] binary")
 
-// omittedFields contains definition.omits for the IDs of creations and commits.
+// omittedFields maps the IDs of create and commit cases to their definition.omits.
 var omittedFields = map[string]string{
 	"no-stage-create": "CreateTableRequest.stage-create", "no-properties": "CreateTableRequest.properties",
 	"no-schema-id": "Schema.schema-id", "no-partition-ids": "PartitionSpec.spec-id PartitionField.field-id",
@@ -125,7 +125,8 @@ func columnsOf(types ...string) string {
 
 var fieldIDs = regexp.MustCompile(`"([a-z]+-)?id":\d+,`)
 
-// columnsPattern returns a pattern for metadata with these columns. A server may give them other IDs.
+// columnsPattern returns a pattern that matches metadata with these columns. It ignores their IDs,
+// which the server may reassign.
 func columnsPattern(fields string) string {
 	return `{"current-schema":{"fields":[` + fieldIDs.ReplaceAllString(fields, "") + `]}}`
 }
@@ -148,7 +149,7 @@ func createTableCases() (cases []definition) {
 	}
 	return append(cases,
 		newCase("createTable/field-ids", should, partitioningSource, "partition, sort and identifier fields follow their columns if the server reassigns IDs", testFieldIDs),
-		// The spec does not forbid a server to choose another location.
+		// The spec doesn't forbid the server from choosing a different location.
 		newCase("createTable/location", quality, createSource, "a custom location is either used or rejected", func(r *caseRun) {
 			first := r.newObject(rest.Tables)
 			o, location := first.sibling(rest.Tables, "two"), first.expand(`"location":"${location}-chosen"`)
@@ -182,8 +183,9 @@ func formatField(format int) string {
 	return fmt.Sprintf(`"properties":{"conform.old":"1","format-version":"%d"}`, format)
 }
 
-// newTableInFormat creates a table. The property format-version is a convention of the clients and not a part of the spec,
-// so the case is skipped if the server refuses or ignores it.
+// newTableInFormat creates a table with the given format version. The format-version property is a
+// client convention rather than part of the spec, so the case is skipped if the server rejects or
+// ignores it.
 func (r *caseRun) newTableInFormat(format int) *object {
 	o := r.newName(rest.Tables)
 	if format == defaultFormat || format == r.format {
@@ -212,7 +214,8 @@ func (r *caseRun) expectRequiredFields(metadata jsonObject, format int) {
 	}
 }
 
-// testFieldIDs creates a table with unusual field IDs. The server may keep or replace them, but must do so everywhere.
+// testFieldIDs creates a table with unusual field IDs. The server may keep or reassign them, as
+// long as it does so consistently.
 func testFieldIDs(r *caseRun) {
 	o := r.newName(rest.Tables)
 	r.succeed(o.createRequest(`"schema":{"type":"struct","schema-id":0,"identifier-field-ids":[7],"fields":[` +

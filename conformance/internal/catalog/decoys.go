@@ -9,8 +9,8 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
-// similarSuffixes are the ends of names that a server confuses if it compares names with SQL's LIKE, by their
-// beginning, or without regard to case.
+// similarSuffixes produce names that a server will confuse if it compares them with SQL LIKE, by
+// prefix, or case-insensitively.
 var similarSuffixes = []string{"a_b", "axb", "a_b2", "a", "A_B", "a%"}
 
 var decoyCases = []definition{
@@ -41,7 +41,8 @@ var decoyCases = []definition{
 	}),
 }
 
-// newSimilarNamespaces creates namespaces with similarEndings, and returns the names that the server accepts.
+// newSimilarNamespaces creates a namespace for each of similarSuffixes and returns the names that
+// the server accepted.
 func (r *caseRun) newSimilarNamespaces() (names []string) {
 	start := r.NewNamespaceName()
 	for i, ending := range similarSuffixes {
@@ -56,7 +57,7 @@ func (r *caseRun) newSimilarNamespaces() (names []string) {
 	return names
 }
 
-// tryNamespace creates a namespace with an unusual name, and reports whether the server has accepted it.
+// tryNamespace creates a namespace with an unusual name and reports whether the server accepted it.
 func (r *caseRun) tryNamespace(name string) bool {
 	if r.try(func() { r.requireAddressable("such names", rest.Get(rest.NamespacePath(name))) }).Status != runner.Pass {
 		return false
@@ -70,7 +71,7 @@ func (r *caseRun) testSimilarParents(k rest.Kind) {
 		o := &object{kind: k, namespace: namespace, name: "n" + string(rune('a'+i))}
 		if i < 2 {
 			r.create(o)
-		} else if !r.send(o.createRequest("")).OK() { // the name may be unfit for a folder
+		} else if !r.send(o.createRequest("")).OK() { // may be an invalid directory name
 			continue
 		}
 		objects = append(objects, o)
@@ -80,13 +81,14 @@ func (r *caseRun) testSimilarParents(k rest.Kind) {
 	}
 }
 
-// expectOnly fails the case unless a list has only one name, both with and without pages.
+// expectOnly fails the case unless name is the list's only entry, with and without pagination.
 func (r *caseRun) expectOnly(list rest.Request, name string) {
 	r.expectNames("the list", r.listAll(list), name)
 	r.expectPages(addQuery(list, "pageSize=1&pageToken="), name)
 }
 
-// locationCases put tables at locations that a server confuses if it compares them by their beginning, or with SQL's LIKE.
+// locationCases create tables at locations that a server will confuse if it compares them by prefix
+// or with SQL LIKE.
 var locationCases = []definition{
 	newCase("createTable/similar-locations", should, createSource, "a location that shares a prefix with another table's location is accepted", func(r *caseRun) {
 		first, create := r.locationFactory()
@@ -104,7 +106,7 @@ var locationCases = []definition{
 			tables = append(tables, o)
 		}
 		r.tryFeature("purges", withQuery(tables[0].dropRequest(), rest.Purge))
-		// Only a registration shows whether a file exists.
+		// Registering a metadata file is the only way to tell whether it still exists.
 		canRegister := r.supports("registerTable") && r.register(rest.Tables).afterDrop.OK()
 		for _, o := range tables[1:] {
 			if r.expectStored(o, o.identity()); canRegister {
@@ -121,8 +123,9 @@ var locationCases = []definition{
 	}),
 }
 
-// locationFactory returns a table, and a function that gives the request for a table whose location has a further ending.
-// It skips the case unless the server uses a chosen location.
+// locationFactory creates a table and returns it with a function that builds create requests for
+// tables at the same location plus a suffix. It skips the case unless the server honors custom
+// locations.
 func (r *caseRun) locationFactory() (first *object, create func(ending string) (*object, rest.Request)) {
 	first = r.newObject(rest.Tables)
 	base := strings.TrimRight(fmt.Sprint(first.metadata["location"]), "/")
@@ -130,7 +133,8 @@ func (r *caseRun) locationFactory() (first *object, create func(ending string) (
 		o := first.sibling(rest.Tables, "at_"+ending)
 		return o, o.createRequest(`"location":` + encode(base+"-"+ending))
 	}
-	// The control must not begin with the first location, or the tested fault would refuse it.
+	// The control's location must not have the first one as a prefix, or the bug under test would
+	// get it rejected.
 	dir, name := path.Split(base)
 	control, location := first.sibling(rest.Tables, "control"), dir+"control-"+name
 	if control.update(r.tryFeature(customLocations, control.createRequest(`"location":`+encode(location))))["location"] != location {

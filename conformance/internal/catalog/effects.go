@@ -9,16 +9,19 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 )
 
-// This file computes from a request what the server must return afterwards, so that a variant needs no expectation of its own.
+// This file derives the expected metadata from a request, so that variants don't need handwritten
+// expectations.
 
 var (
-	// assignedIDs are the members for which a server may choose another value than the client.
+	// assignedIDs are the ID fields that a server may reassign.
 	assignedIDs = []string{"schema-id", "spec-id", "order-id", "version-id"}
-	// columnIDs are the members that a server may also change when it creates a table or view.
+	// columnIDs are the additional ID fields that a server may reassign when it creates a table or
+	// view.
 	columnIDs = []string{"id", "element-id", "key-id", "value-id", "source-id", "field-id"}
 )
 
-// echo returns the pattern for a value that was stored unchanged, apart from the ignored members.
+// echo returns a pattern that matches value if it was stored unchanged, apart from the ignored
+// fields.
 func echo(value any, ignored ...string) any {
 	if list, ok := value.([]any); ok {
 		pattern := exactList{}
@@ -35,10 +38,11 @@ func echo(value any, ignored ...string) any {
 		switch {
 		case slices.Contains(ignored, name):
 		case name == "identifier-field-ids" && slices.Contains(ignored, "id"):
-			pattern[name] = slices.Repeat(exactList{jsonObject{}}, len(rest.AsList(child))) // only their number is known
+			pattern[name] = slices.Repeat(exactList{jsonObject{}}, len(rest.AsList(child))) // match only the count
 		case name == "identifier-field-ids":
 			pattern[name] = exactSet(rest.AsList(child))
-		// A server may keep no history. The schema ID of a snapshot is optional, so only the case for the invariants reports its loss.
+		// A server need not keep history. A snapshot's schema ID is optional, so only the
+		// invariants case reports its loss.
 		case name == "parent-snapshot-id", name == "schema-id", name == "doc" && child == "":
 			pattern[name] = ifPresent{child}
 		default:
@@ -48,7 +52,8 @@ func echo(value any, ignored ...string) any {
 	return pattern
 }
 
-// suiteProperties returns the properties that the suite has invented. A server may interpret and remove others.
+// suiteProperties returns the suite's own "conform." properties. A server may interpret or remove
+// any others.
 func suiteProperties(properties any) jsonObject {
 	own := jsonObject{}
 	for key, value := range rest.AsObject(properties) {
@@ -59,7 +64,7 @@ func suiteProperties(properties any) jsonObject {
 	return own
 }
 
-// changedProperties returns the pattern for properties after a change.
+// changedProperties returns a pattern for the properties after the updates and removals.
 func changedProperties(before, updates, removals any) jsonObject {
 	pattern := suiteProperties(before)
 	maps.Copy(pattern, suiteProperties(updates))
@@ -69,8 +74,8 @@ func changedProperties(before, updates, removals any) jsonObject {
 	return pattern
 }
 
-// creationEffect returns the pattern for the metadata of a table or view after the request that creates it. Iceberg's
-// library gives the first version of a view its own time and summary.
+// creationEffect returns a pattern for the metadata that a create request should produce. It
+// ignores the timestamp and summary of a view's first version, which the Iceberg library replaces.
 func creationEffect(body jsonObject) jsonObject {
 	pattern := jsonObject{"properties": suiteProperties(body["properties"])}
 	for sent, stored := range map[string]string{
@@ -83,21 +88,23 @@ func creationEffect(body jsonObject) jsonObject {
 	return pattern
 }
 
-// selectedParts contains, for each update that adds a part, its member and the part's name in object.metadata. Their
-// commits must also select the new part.
+// selectedParts maps each action that adds a schema, spec, sort order or view version to the
+// update's field and the corresponding key in object.metadata. A commit that uses one of these
+// actions must also make the new item current.
 var selectedParts = map[string][2]string{
 	"add-schema": {"schema", "current-schema"}, "add-spec": {"spec", "default-spec"},
 	"add-sort-order": {"sort-order", "default-sort-order"}, "add-view-version": {"view-version", "current-version"},
 }
 
-// addedElements contains, for each update that adds an element to a list of the metadata, its member and the list.
+// addedElements maps each action that appends to a metadata list to the update's field and the name
+// of the list.
 var addedElements = map[string][2]string{
 	"add-snapshot": {"snapshot", "snapshots"}, "set-statistics": {"statistics", "statistics"},
 	"set-partition-statistics": {"partition-statistics", "partition-statistics"}, "add-encryption-key": {"encryption-key", "encryption-keys"},
 }
 
-// removedElements contains, for each update that removes elements from a list of the metadata, its member with the
-// IDs, the list, and the member with the ID of an element.
+// removedElements maps each action that removes from a metadata list to the update's field with the
+// IDs, the name of the list, and the ID field of its elements.
 var removedElements = map[string][3]string{
 	"remove-snapshots":            {"snapshot-ids", "snapshots", "snapshot-id"},
 	"remove-schemas":              {"schema-ids", "schemas", "schema-id"},
@@ -107,7 +114,7 @@ var removedElements = map[string][3]string{
 	"remove-encryption-key":       {"key-id", "encryption-keys", "key-id"},
 }
 
-// commitEffect returns the pattern for metadata after a commit.
+// commitEffect returns a pattern for the metadata that a commit should produce.
 func commitEffect(before, commit jsonObject) jsonObject {
 	pattern := jsonObject{"properties": suiteProperties(before["properties"])}
 	refs := jsonObject{}
@@ -154,14 +161,15 @@ func addSnapshotEffect(pattern, snapshot jsonObject) {
 	if asInt(snapshot["sequence-number"]) > 0 {
 		pattern["last-sequence-number"] = snapshot["sequence-number"]
 	} else {
-		delete(stored, "sequence-number") // format 1 does not store it
+		delete(stored, "sequence-number") // not stored in v1
 	}
 	if snapshot["first-row-id"] != nil {
 		pattern["next-row-id"] = asInt(snapshot["first-row-id"]) + asInt(snapshot["added-rows"])
 	}
 }
 
-// remainingElements returns the pattern for a list without the elements that have the ID, or one of a list of IDs.
+// remainingElements returns a pattern for list after removing ids, which is a single ID or a list
+// of IDs.
 func remainingElements(list []any, idField string, ids any) (pattern exactSet) {
 	for _, element := range list {
 		id := rest.AsObject(element)[idField]
@@ -173,21 +181,23 @@ func remainingElements(list []any, idField string, ids any) (pattern exactSet) {
 	return pattern
 }
 
-// expectCommitted fails the case unless each update of a successful commit is in effect.
+// expectCommitted fails the case unless every update in a successful commit took effect.
 func (r *caseRun) expectCommitted(o *object, q rest.Request, got rest.Response) {
-	// Some servers name a file for a staged table, which is no earlier version.
+	// Some servers return a metadata location for a staged table, but that file is not a previous
+	// version.
 	before, exists := o.response, o.file != "" && !strings.Contains(encode(rest.AsObject(q.Body)["requirements"]), "assert-create")
 	if r.expectApplied(o, got, commitEffect(o.metadata, rest.AsObject(q.Body))); exists {
 		r.checkChange(before, q, got)
 	}
 }
 
-// expectCreated fails the case unless a new table or view has everything that its request has stated.
+// expectCreated fails the case unless a new table or view has everything that its request
+// specified.
 func (r *caseRun) expectCreated(o *object, q rest.Request, got rest.Response) {
 	r.expectApplied(o, got, creationEffect(rest.AsObject(q.Body)))
 }
 
-// commit sends a valid commit and checks its effect. The feature is as for tryFeature.
+// commit sends a valid commit and checks its effect. See tryFeature for the meaning of feature.
 func (r *caseRun) commit(feature string, o *object, updates ...string) {
 	q := o.commitRequest("", join(updates...))
 	r.expectCommitted(o, q, r.sendValid(feature, q))

@@ -9,11 +9,11 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 )
 
-// engineCases send the combinations of members and updates that engines use for ordinary statements.
+// engineCases send the combinations of fields and updates that engines use for ordinary statements.
 var engineCases = []definition{
 	newCase("createTable/engine-empty-layout", should, createSource, "an empty partition spec and sort order are accepted, as DuckDB sends them", func(r *caseRun) {
 		o := r.newName(rest.Tables)
-		// The schema PartitionSpec allows further members such as type.
+		// The PartitionSpec schema allows additional fields, such as type.
 		q := o.createRequest(`"partition-spec":{"spec-id":0,"type":"struct","fields":[]},"write-order":{"order-id":0,"fields":[]}`)
 		r.expectApplied(o, r.succeed(q), hasColumns)
 	}),
@@ -26,7 +26,7 @@ var engineCases = []definition{
 	}),
 	newCase("updateTable/engine-explicit-ids", should, "schema SetCurrentSchemaUpdate", "a commit selects its new schema, spec and sort order by explicit ID, as DuckDB does",
 		func(r *caseRun) {
-			// The server chooses the IDs, so another table shows which ones a client can expect.
+			// The server assigns the IDs, so use a control table to find out which ones to expect.
 			o, control := r.newTablePair()
 			r.requireColumnIDs(o)
 			updates := join(evolveSchema, evolveSpec, evolveOrder)
@@ -36,13 +36,13 @@ var engineCases = []definition{
 			}
 			r.commit("", o, strings.ReplaceAll(updates, ":-1", ":1"))
 		}),
-	// The spec does not say whether a partition spec can precede the current schema.
+	// The spec doesn't say whether a partition spec may be added before the current schema is set.
 	newCase("updateTable/"+lateSchema, quality, "schema AssertCreate", "a staged table's commit can set the current schema last, as DuckDB does", testLateSchema),
-	// The specs demand null in the requirement, and no parent.
+	// The specs call for a null snapshot-id in the requirement and no parent-snapshot-id.
 	newCase("updateTable/"+firstAppend, quality, snapshotSource, "parent-snapshot-id -1 and a ref requirement without snapshot-id are accepted, as ClickHouse sends them",
 		func(r *caseRun) {
 			o := r.newTableWithSnapshots(0)
-			r.OnResponse = nil // a server that returns this parent breaks no rule itself
+			r.OnResponse = nil // echoing this parent is not the server's mistake
 			q := o.commitRequest(`{"type":"assert-ref-snapshot-id","ref":"main"}`, join(addSnapshot(1, -1, 1), setMain(1)))
 			r.expectApplied(o, r.commitSnapshot(q), isAtSnapshot(1))
 		}),
@@ -102,7 +102,8 @@ func testLateSchema(r *caseRun) {
 	r.expectApplied(o, r.succeed(q), hasColumns)
 }
 
-// testReplacement drops the columns of the old partition spec and order, and starts main again with a snapshot without a parent.
+// testReplacement drops the columns that the old partition spec and sort order use, and restarts
+// main from a snapshot with no parent.
 func testReplacement(r *caseRun) {
 	r.prepareFeature("removing the main branch", r.newTableWithSnapshots(1), removeMain)
 	o := commitCase{snapshots: 1, before: join(evolveSpec, evolveOrder)}.prepare(r, rest.Tables)

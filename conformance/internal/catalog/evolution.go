@@ -11,7 +11,8 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
-// evolutionCases combine features that other cases test alone. Each of them was a bug in a released catalog, or is of such a kind.
+// evolutionCases combine features that other cases test separately. Each one reproduces or
+// resembles a bug in a released catalog.
 func evolutionCases() []definition {
 	cases := slices.Concat(defineCommits(rest.Tables, unusualProperties, combinedUpdates), defineCommits(rest.Views, unusualProperties), combinedCases)
 	for _, k := range []rest.Kind{rest.Tables, rest.Views} {
@@ -73,7 +74,8 @@ var combinedUpdates = []commitCase{
 		feature: "partition statistics", snapshots: 1, before: join(setStatistics, setPartitionStatistics),
 		updates: `{"action":"remove-partition-statistics","snapshot-id":1}`, want: `{"statistics":[` + statistics + `]}`,
 	},
-	// Two appends to different branches meet their requirements, but can have the same sequence number.
+	// Appends to different branches can both meet their requirements and still have the same
+	// sequence number.
 	{
 		id: "late-sequence-number", title: "a stale sequence number returns 409, so that the client retries", source: tableSpec + "Sequence Numbers",
 		level: quality, feature: otherRefs, snapshots: 1, before: join(addSnapshot(2, 1, 2), setRef("audit", "branch", 2)),
@@ -102,7 +104,7 @@ var combinedCases = []definition{
 		o.update(r.prepare(o.createRequest(`"partition-spec":` + partitionSpec(0, 1, "bucket[16]"))))
 		r.requireColumnIDs(o)
 		spec := `{"spec-id":1,"fields":[]}`
-		if asInt(o.metadata["format-version"]) == 1 { // it keeps the field
+		if asInt(o.metadata["format-version"]) == 1 { // v1 can't remove a partition field
 			spec = partitionSpec(1, 1, "void")
 		}
 		r.commit("", o, `{"action":"add-spec","spec":`+spec+`}`, useLastSpec)
@@ -110,7 +112,7 @@ var combinedCases = []definition{
 	newCase("updateTable/expire-tagged", should, metadataSource, "no tag points to a removed snapshot", func(r *caseRun) {
 		o := r.newTableWithSnapshots(2)
 		r.tryFeature(otherRefs, o.commitRequest("", setRef("v1", "tag", 1)))
-		r.send(o.commitRequest("", removeFirst)) // the server may refuse this, or remove the tag too
+		r.send(o.commitRequest("", removeFirst)) // the server may reject this or remove the tag too
 		if rest.AsObject(r.load(o)["refs"])["v1"] != nil {
 			r.expectContent("the tag was kept without its snapshot", o.metadata, `{"snapshots":[{"snapshot-id":1}]}`)
 		}
@@ -144,7 +146,8 @@ var combinedCases = []definition{
 	}),
 }
 
-// testNestedColumn creates a table with nestedSchema. The pattern is a format for the ID that the server gives to s.a.
+// testNestedColumn creates a table with nestedSchema. pattern is a format string that takes the ID
+// that the server assigned to s.a.
 func (r *caseRun) testNestedColumn(changes, pattern string) {
 	o := r.newName(rest.Tables)
 	r.succeed(o.createRequest(changes))

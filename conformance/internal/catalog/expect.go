@@ -13,24 +13,25 @@ import (
 	"github.com/onceberg/onceberg/generated"
 )
 
-// caseRun is the execution of a case.
+// caseRun holds the state of a running case.
 type caseRun struct {
 	*runner.Session
 	*sharedState
-	// minorProblem is the result of the case if it finds no other problem.
+	// minorProblem becomes the result of the case if nothing worse is found; see notef.
 	minorProblem error
-	// contenders is the number of requests that the server has processed in each race.
+	// contenders records, for each race, how many requests the server processed.
 	contenders []int
 	// format is the format version of all new tables, or 0 if the case chooses it.
 	format int
-	// inspected is the response that the expectations are about, or nil for the last one.
+	// inspected is the response that failures are attributed to. Nil means the most recent one.
 	inspected *rest.Response
 }
 
-// end sets the result of the case, unless the case has ended before or err is nil.
+// end sets the result of the case. It does nothing if err is nil or the case has already ended.
 func (r *caseRun) end(err error) { r.Err = cmp.Or(r.Err, r.mark(err)) }
 
-// mark names the wrong response of a failure whose finding quotes none. Most expectations follow their request at once.
+// mark attributes a failure to a response, unless it already has one. The default is the most
+// recent response, since most expectations directly follow their request.
 func (r *caseRun) mark(err error) error {
 	if r.inspected != nil {
 		return runner.MarkByDefault(err, *r.inspected)
@@ -38,7 +39,7 @@ func (r *caseRun) mark(err error) error {
 	return runner.MarkByDefault(err, rest.LastResponse(r.Calls))
 }
 
-// inspect states that the expectations until the next request are about an earlier response.
+// inspect attributes failures to an earlier response until the next request is sent.
 func (r *caseRun) inspect(got rest.Response) { r.inspected = &got }
 
 func (r *caseRun) failf(format string, args ...any) { r.end(runner.Failf(format, args...)) }
@@ -48,13 +49,13 @@ func (r *caseRun) failAtf(pointer, format string, args ...any) {
 	r.end(runner.Failf(format, args...).WithFacts(runner.Facts{Pointer: pointer}))
 }
 
-// lostf fails the case because the server has lost or damaged data.
+// lostf fails the case for lost or corrupted data.
 func (r *caseRun) lostf(format string, args ...any) { r.end(runner.LostData.Failf(format, args...)) }
 
 func (r *caseRun) skipf(format string, args ...any) { r.end(runner.Skipf(format, args...)) }
 
-// notef records a failure, but continues the case, which may find a worse failure.
-// It has no effect after the end of the case, because the case then sends no requests and sees only empty responses.
+// notef records a failure but lets the case continue, in case it finds a worse one. It does nothing
+// once the case has ended, because requests are then no longer sent and all responses are empty.
 func (r *caseRun) notef(level runner.Level, format string, args ...any) {
 	r.note(level, runner.WrongDetail.Failf(format, args...))
 }
@@ -66,7 +67,8 @@ func (r *caseRun) note(level runner.Level, failure *runner.Outcome) {
 	}
 }
 
-// noteFailure notes a 5xx for a valid request that the server may refuse, and continues the case.
+// noteFailure records a 5xx for a valid request that the server could have rejected with a 4xx, and
+// lets the case continue.
 func (r *caseRun) noteFailure(got rest.Response, text string) {
 	if !isServerError(got) {
 		r.notef(quality, "%s: %v", text, got)
@@ -75,7 +77,8 @@ func (r *caseRun) noteFailure(got rest.Response, text string) {
 	}
 }
 
-// isServerError reports whether the response is a 500 that the missing files of the suite's snapshots do not explain.
+// isServerError reports whether got is a 500 that isn't explained by the missing manifest lists of
+// the suite's snapshots.
 func isServerError(got rest.Response) bool {
 	return got.Status == http.StatusInternalServerError && !got.MissesManifest()
 }
@@ -83,15 +86,16 @@ func isServerError(got rest.Response) bool {
 // supports reports whether the run may call the operation.
 func (r *caseRun) supports(operation string) bool { return r.RequireAdvertised(operation) == nil }
 
-// mayBeUnsupported contains the operations for which the spec declares 406.
+// mayBeUnsupported lists the operations for which the spec declares a 406 response.
 var mayBeUnsupported = []string{"createNamespace", "updateProperties", "planTableScan", "renameTable", "renameView"}
 
-// coreOperations contains the operations without which a catalog is of no use. All others are optional.
+// coreOperations lists the operations that every usable catalog needs. All others are optional.
 var coreOperations = []string{
 	"getConfig", "listNamespaces", "loadNamespaceMetadata", "listTables", "createTable", "loadTable", "updateTable", "dropTable",
 }
 
-// skipUnsupported skips the case if the server states that it does not support a valid use of an optional operation.
+// skipUnsupported skips the case if the server reports a valid request to an optional operation as
+// unsupported.
 func (r *caseRun) skipUnsupported(q rest.Request, got rest.Response) {
 	if id := q.Operation().ID; isUnsupported(got) && !slices.Contains(coreOperations, id) {
 		r.skipf("the server does not support this %s request (%d)", id, got.Status)
@@ -102,7 +106,8 @@ func isUnsupported(got rest.Response) bool {
 	return got.Status == http.StatusNotAcceptable || got.Status == http.StatusNotImplemented
 }
 
-// send sends a request. It ends the case if the server lacks the operation, or if the response allows no judgment.
+// send sends a request. It ends the case if the server doesn't implement the operation or the
+// response is inconclusive.
 func (r *caseRun) send(q rest.Request) rest.Response {
 	op := q.Operation()
 	r.end(r.RequireAdvertised(op.ID))
@@ -119,7 +124,8 @@ func (r *caseRun) send(q rest.Request) rest.Response {
 	return got
 }
 
-// skipMissing skips a case that needs an operation without a handler, so that this fault fails only one case.
+// skipMissing skips a case that needs an unimplemented operation, so that a missing handler fails
+// one case rather than many.
 func (r *caseRun) skipMissing(operation string) {
 	if r.Client.Advertises(generated.FindOperation(operation)) {
 		r.skipf("the server advertises %s but does not implement it; see getConfig/endpoints-exist", operation)
@@ -128,7 +134,7 @@ func (r *caseRun) skipMissing(operation string) {
 	}
 }
 
-// prepare sends a request that is not under test. If it fails, the case is inconclusive.
+// prepare sends a setup request. If it fails, the case is inconclusive.
 func (r *caseRun) prepare(q rest.Request) rest.Response {
 	got := r.send(q)
 	if r.skipUnsupported(q, got); !got.OK() {
@@ -137,8 +143,9 @@ func (r *caseRun) prepare(q rest.Request) rest.Response {
 	return got
 }
 
-// prepareAll is prepare for independent requests of one operation. A distant server gets several at a time. It may
-// refuse a request because of the others, so a failed request is sent again alone.
+// prepareAll is like prepare, for independent requests to one operation. They are sent concurrently
+// if the server is remote. Since concurrency alone can cause a rejection, failed requests are then
+// retried one at a time.
 func (r *caseRun) prepareAll(requests []rest.Request) {
 	r.prepare(requests[0])
 	others := requests[1:]
@@ -165,8 +172,8 @@ func (r *caseRun) expectSuccess(q rest.Request, got rest.Response) rest.Response
 	return got
 }
 
-// tryFeature sends a request with a feature that a server need not have. If the server refuses the request, the case is
-// skipped. Without a feature, the request must succeed.
+// tryFeature sends a request that uses an optional feature, and skips the case if the server
+// rejects it. If feature is empty, the request must succeed.
 func (r *caseRun) tryFeature(feature string, q rest.Request) rest.Response {
 	got := r.send(q)
 	switch {
@@ -181,7 +188,7 @@ func (r *caseRun) tryFeature(feature string, q rest.Request) rest.Response {
 	return r.expectSuccess(q, got)
 }
 
-// sendValid is like tryFeature, but allows for a server that reads the manifest lists of new snapshots.
+// sendValid is like tryFeature, but allows for servers that read a new snapshot's manifest list.
 func (r *caseRun) sendValid(feature string, q rest.Request) rest.Response {
 	if feature == "" && bytes.Contains(q.EncodedBody(), []byte("add-snapshot")) {
 		return r.commitSnapshot(q)
@@ -192,9 +199,10 @@ func (r *caseRun) sendValid(feature string, q rest.Request) rest.Response {
 // rejection is an error response that the spec documents.
 type rejection struct {
 	status int
-	// types contains the correct error types. Optional.
+	// types lists the acceptable error types. Nil accepts any.
 	types []string
-	// typeLevel is should if the spec's text names the type, and quality if only an example has it.
+	// typeLevel is should if the spec's prose names the type, and quality if it appears only in an
+	// example.
 	typeLevel runner.Level
 }
 
@@ -206,7 +214,8 @@ var (
 	commitFailed  = rejection{http.StatusConflict, []string{"CommitFailedException"}, should}
 )
 
-// notFound returns the refusal for a missing resource. Each name, such as "Table", allows an error type.
+// notFound returns a 404 rejection that accepts NoSuch<name>Exception for each name, such as
+// "Table".
 func notFound(names ...string) rejection {
 	want := rejection{status: http.StatusNotFound, typeLevel: should}
 	for _, name := range names {
@@ -215,7 +224,8 @@ func notFound(names ...string) rejection {
 	return want
 }
 
-// expectRejected sends a request that the server must expectRejected. The objects must stay unchanged.
+// expectRejected sends a request that the server must reject, and checks that the given objects are
+// unchanged.
 func (r *caseRun) expectRejected(q rest.Request, want rejection, unchanged ...*object) {
 	findChange := r.watch(unchanged...)
 	got := r.send(q)
@@ -244,8 +254,8 @@ func (r *caseRun) expectRejected(q rest.Request, want rejection, unchanged ...*o
 	}
 }
 
-// expectInvalidRejected sends a request that would make the metadata of an object invalid. The spec names no status for this,
-// so only a change of the objects fails at the level of the case.
+// expectInvalidRejected sends a request that would make an object's metadata invalid. The spec
+// names no status for this, so only a change to the objects fails at the case's own level.
 func (r *caseRun) expectInvalidRejected(q rest.Request, unchanged ...*object) {
 	findChange := r.watch(unchanged...)
 	got := r.send(q)
@@ -257,7 +267,8 @@ func (r *caseRun) expectInvalidRejected(q rest.Request, unchanged ...*object) {
 	case got.Status == http.StatusForbidden || got.Status == http.StatusNotAcceptable:
 		r.skipf("the server returned %d, which may precede any other check", got.Status)
 	case got.IsStateUnknown() && bytes.Contains(q.EncodedBody(), []byte("add-snapshot")):
-	// The request could be the retry of an applied commit, whose files the client would delete after a 4xx.
+	// The request could be a retry of an applied commit, and a 4xx would make the client delete
+	// that commit's files.
 	case !got.Refused():
 		r.note(quality, runner.WrongDetail.Failf("the invalid request changed nothing, but returned %v; expected a 4xx", got).Wantf("4xx"))
 	}
@@ -270,8 +281,8 @@ func (r *caseRun) expectNoChange(got rest.Response, change string) {
 	}
 }
 
-// expectContent fails the case unless a JSON value contains the pattern, which is JSON text or a value for findMismatch.
-// The label names the value in the finding.
+// expectContent fails the case unless value matches pattern, which is either JSON text or a value
+// for findMismatch. label identifies the value in the finding.
 func (r *caseRun) expectContent(label string, value, pattern any) {
 	r.expectPattern(runner.WrongData, label, value, pattern)
 }

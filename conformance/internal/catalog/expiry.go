@@ -2,8 +2,9 @@ package catalog
 
 import "github.com/onceberg/onceberg/conformance/internal/rest"
 
-// expiryCases cover a writer that holds a table while maintenance expires snapshots. The spec allows
-// "state unknown" for its conflict, but PyIceberg doesn't reload after a 500, so it keeps failing.
+// expiryCases cover a writer that holds a table while maintenance expires snapshots. The spec
+// allows "state unknown" for its conflict, but PyIceberg doesn't reload after a 500, so it keeps
+// failing.
 var expiryCases = []definition{
 	newCase("updateTable/conflict-after-expiry", quality, "response 409", "a stale append returns 409 after snapshots have expired", func(r *caseRun) {
 		const outdatedID = 99

@@ -9,12 +9,13 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
-// formatDependent contains the further cases that depend on the format version, besides the commits and creations.
+// formatDependent lists the cases that depend on the format version, in addition to those that set
+// inAllFormats.
 var formatDependent = strings.Fields(`createTable/field-ids createTable/nested-layout createTable/nested-identifier createTable/staged
 	updateTable/assert-create-met updateTable/staged-snapshot updateTable/staged-layout updateTable/expire-tagged loadTable/snapshots-refs
 	updateTable/drop-partition-field commitTransaction/two-namespaces registerTable/register registerTable/commit-afterwards`)
 
-// inOtherFormats returns a copy for format 1 and a copy for format 3 of each case that depends on the format version.
+// inOtherFormats returns v1 and v3 copies of each case that depends on the format version.
 func inOtherFormats(all []definition) (cases []definition) {
 	for _, format := range []int{1, 3} {
 		for _, d := range all {
@@ -33,7 +34,8 @@ func inOtherFormats(all []definition) (cases []definition) {
 	return cases
 }
 
-// useFormat makes the case create its tables in a format, unless the format is 0. It skips the case if the server lacks the format.
+// useFormat makes the case create its tables with the given format version; 0 keeps the default. It
+// skips the case if the server doesn't support that version.
 func (r *caseRun) useFormat(format int) {
 	if format == 0 || format == defaultFormat {
 		return
@@ -54,7 +56,8 @@ func (r *caseRun) useFormat(format int) {
 	r.format = format
 }
 
-// inFormat makes a request for a new table ask for the format of the case. It returns other requests unchanged.
+// inFormat rewrites a create-table request to use the case's format version. Other requests are
+// returned unchanged.
 func (r *caseRun) inFormat(q rest.Request) rest.Request {
 	if properties := rest.AsObject(rest.AsObject(q.Body)["properties"]); r.format != 0 && properties["format-version"] != nil {
 		properties["format-version"] = fmt.Sprint(r.format)
@@ -62,14 +65,16 @@ func (r *caseRun) inFormat(q rest.Request) rest.Request {
 	return q
 }
 
-// expectFormat fails the case if a table lacks the format of the case, which the server is known to support.
+// expectFormat fails the case if a table doesn't have the case's format version, which the server
+// is known to support.
 func (r *caseRun) expectFormat(o *object) {
 	if r.format != 0 && o.kind == rest.Tables {
 		r.expectContent("in the table metadata", o.metadata, jsonObject{"format-version": r.format})
 	}
 }
 
-// adaptSnapshots gives new snapshots the members that the format of the table requires, and removes those that it lacks.
+// adaptSnapshots adjusts new snapshots to the table's format version, adding the fields that it
+// requires and removing those that it doesn't have.
 func (o *object) adaptSnapshots(updates []any) {
 	const rows = 10
 	format, nextRow := asInt(o.metadata["format-version"]), asInt(o.metadata["next-row-id"])
@@ -116,19 +121,21 @@ func upgradeCases() (cases []definition) {
 	return append(cases, same)
 }
 
-// tryUpgrade upgrades a table without snapshots. It skips the case if the server refuses format 3.
+// tryUpgrade skips the case if the server rejects upgrading o, a table without snapshots, to v3. It
+// does nothing for earlier versions.
 func (r *caseRun) tryUpgrade(o *object, format int) {
 	if format > defaultFormat {
 		r.commit(fmt.Sprint("upgrades to format version ", format), o, upgradeTo(format))
 	}
 }
 
-// nextAppend returns the updates that add a snapshot after the snapshot id-1, with the next sequence number of the table.
+// nextAppend returns the updates that append a child of snapshot id-1, using the table's next
+// sequence number.
 func (o *object) nextAppend(id int64) string {
 	return join(addSnapshot(id, id-1, asInt(o.metadata["last-sequence-number"])+1), setMain(id))
 }
 
-// keptByUpgrade contains the members of metadata that an upgrade must not change.
+// keptByUpgrade lists the metadata fields that an upgrade must not change.
 var keptByUpgrade = strings.Fields(`table-uuid location last-column-id schemas current-schema-id partition-specs default-spec-id
 	last-partition-id sort-orders default-sort-order-id snapshots current-snapshot-id snapshot-log refs statistics last-sequence-number`)
 
@@ -156,7 +163,8 @@ func (r *caseRun) testUpgrade(from, to int) {
 	r.commit("", o, removeFirst)
 }
 
-// withoutDefaults returns a pattern for a JSON value, in which the members that only some formats have may be missing.
+// withoutDefaults returns a pattern for value without its null fields and zero sequence numbers,
+// which only some format versions write.
 func withoutDefaults(value any) any {
 	if list, ok := value.([]any); ok {
 		var pattern []any

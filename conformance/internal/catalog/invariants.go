@@ -11,8 +11,9 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
-// invariantCases compare all metadata of a run, and its changes, with the table spec and the view spec. A wrong log thus
-// fails one case, and the cases that see it go on.
+// invariantCases check all metadata seen during a run, and every change to it, against the table
+// and view specs. That way a broken log, for example, fails one case, and the cases that encounter
+// it carry on.
 func invariantCases() (cases []definition) {
 	for _, k := range []rest.Kind{rest.Tables, rest.Views} {
 		source := map[rest.Kind]string{rest.Tables: metadataSource, rest.Views: viewSpec + "View Metadata"}[k]
@@ -47,7 +48,8 @@ func (l *responseLog) checkInvariants(call rest.Call) {
 	}
 }
 
-// addFromSequence is a sequence.Log. Only the first sequence with a violation is shortened, and it replaces other examples.
+// addFromSequence implements sequence.Log. Only the first sequence that hits a violation is shrunk,
+// and it replaces any other example of that violation.
 func (l *responseLog) addFromSequence(v invariant.Violation, shorten func() (string, []rest.Call)) {
 	if _, isKnown := l.shortened.LoadOrStore([3]string{v.Case, v.Symptom, string(v.Level)}, true); !isKnown {
 		text, calls := shorten()
@@ -58,7 +60,8 @@ func (l *responseLog) addFromSequence(v invariant.Violation, shorten func() (str
 	}
 }
 
-// checkChange passes the rules that a commit breaks to their cases. No other client may have changed the object.
+// checkChange records the invariants that a commit violated, for the invariant cases to report. No
+// other client may have changed the object in the meantime.
 func (r *caseRun) checkChange(before []byte, q rest.Request, got rest.Response) {
 	if r.Err != nil {
 		return

@@ -12,14 +12,13 @@ import (
 
 const maxValue = 200 // bytes of a JSON value in a finding
 
-// jsonObject is a JSON object.
 type jsonObject = map[string]any
 
-// parse decodes JSON text of a case.
+// parse decodes a case's JSON text. It panics if the text is invalid.
 func parse(text string) any {
 	value := rest.DecodeJSON([]byte(text))
 	if value == nil {
-		panic("invalid JSON in a case: " + text) // values of the server are inserted only as valid JSON
+		panic("invalid JSON in a case: " + text) // server values are always inserted as valid JSON
 	}
 	return value
 }
@@ -48,19 +47,22 @@ func asInt(value any) int64 {
 	return n
 }
 
-// typeNormalizer removes the differences between two spellings of a type: the space in decimal(9, 2), and default parameters.
+// typeNormalizer makes equivalent spellings of a type equal by removing default parameters and the
+// space in decimal(9, 2).
 var typeNormalizer = strings.NewReplacer("(OGC:CRS84)", "", "(OGC:CRS84, spherical)", "", "(OGC:CRS84,spherical)", "", ", ", ",")
 
-// pointerEscaper escapes a name, so that it is one step of a JSON pointer, and the pointer is one word of a finding.
+// pointerEscaper escapes a name for use as a JSON pointer token. Spaces are escaped too, so that
+// the pointer stays a single word in a finding.
 var pointerEscaper = strings.NewReplacer("/", "~1", " ", "%20")
 
-// Parts of patterns that JSON text cannot express.
+// Pattern elements that can't be expressed in JSON text.
 type (
-	// exactList matches a list with these elements in this order, and no others. A missing list counts as empty.
+	// exactList matches a list with exactly these elements, in order. A missing list counts as
+	// empty.
 	exactList []any
 	// exactSet is like exactList, but in any order.
 	exactSet []any
-	// ifPresent matches the value, or a missing member.
+	// ifPresent matches either the value or a missing field.
 	ifPresent struct{ value any }
 )
 
@@ -136,7 +138,7 @@ func findMismatch(pointer string, pattern, value any) *mismatch {
 	return nil
 }
 
-// isSameItem reports whether a pattern has the ID or the name of an element of a list.
+// isSameItem reports whether a pattern refers to a list element by ID or name.
 func isSameItem(pattern, element jsonObject) bool {
 	identifiers := []string{"snapshot-id", "name", "spec-id", "order-id"}
 	return slices.ContainsFunc(identifiers, func(name string) bool { return pattern[name] != nil && encode(pattern[name]) == encode(element[name]) })

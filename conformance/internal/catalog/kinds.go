@@ -8,20 +8,22 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 )
 
-// This file lets a namespace, a table and a view meet under one name. A server may keep both objects or refuse the
-// second one. It must not respond with 500, and must not damage the first one.
+// This file tests name collisions between namespaces, tables and views. A server may keep both
+// objects or reject the second, but it must not return a 500 or damage the first.
 
-// namespaceKind is the kind of an object that stands for a nested namespace.
+// namespaceKind is the kind of an object that represents a nested namespace.
 const namespaceKind rest.Kind = "namespace"
 
-// naming is a way in which an object gets a name.
+// naming is one way for an object to acquire a name, such as a create or a rename.
 type naming struct {
-	// prefix begins the names of the cases.
+	// prefix is the start of the case names.
 	prefix, title string
 	kind          rest.Kind
-	// needs409 is true if the spec demands 409 when a table meets a view. The cases exists-as-* test that.
+	// needs409 is true if the spec requires a 409 when a table and a view collide. The exists-as-*
+	// cases test that.
 	needs409 bool
-	// prepare returns the request that gives the name to an object, and that object if it already has another name.
+	// prepare returns the request that claims target's name and, for a rename, the object being
+	// renamed.
 	prepare func(r *caseRun, target *object) (q rest.Request, source *object)
 }
 
@@ -44,7 +46,7 @@ func namings() []naming {
 	return all
 }
 
-// stagingPrefix belongs to the only request whose success creates no object.
+// stagingPrefix identifies the only naming that succeeds without creating an object.
 const stagingPrefix = "createTable/staged-"
 
 func nameNamespace(r *caseRun, target *object) (rest.Request, *object) {
@@ -69,7 +71,8 @@ func nameByTransaction(r *caseRun, target *object) (rest.Request, *object) {
 
 func nameByRegistration(r *caseRun, target *object) (rest.Request, *object) {
 	source := r.newRegistrable(target.kind)
-	target.namespace = source.namespace // a server can demand that the file is in the folder of the namespace
+	// A server may require the file to be in the namespace's directory.
+	target.namespace = source.namespace
 	return target.registerRequest(source.file), nil
 }
 
@@ -129,7 +132,8 @@ func (n naming) checkRejection(r *caseRun, got rest.Response, target, source *ob
 	if got.Refused() && source != nil {
 		r.expectKept(source)
 	}
-	if got.Refused() && target.kind != namespaceKind { // some servers take each folder for a namespace
+	// Some servers treat every directory as a namespace, so only check tables and views.
+	if got.Refused() && target.kind != namespaceKind {
 		r.expectAbsent(target.path(), "although the request to create it was rejected")
 	}
 	if got.Status == http.StatusConflict || r.Err != nil {
@@ -147,10 +151,12 @@ func (n naming) checkRejection(r *caseRun, got rest.Response, target, source *ob
 	}
 }
 
-// occupy creates an object, and a table in it if it is a namespace. It returns the new objects.
+// occupy creates o and, if it is a namespace, tries to create a table in it. It returns the objects
+// that it created.
 func (r *caseRun) occupy(o *object) []*object {
 	if o.kind != namespaceKind {
-		o.update(r.tryFeature("a "+string(o.kind)+" with this name", o.createRequest(""))) // a staged table can reserve its name
+		// A staged table may have reserved the name.
+		o.update(r.tryFeature("a "+string(o.kind)+" with this name", o.createRequest("")))
 		return []*object{o}
 	}
 	inner := &object{kind: rest.Tables, namespace: r.newChild(o.namespace, o.name), name: "inner"}
@@ -162,7 +168,8 @@ func (r *caseRun) occupy(o *object) []*object {
 	return []*object{o, inner}
 }
 
-// expectKept fails the case unless the objects exist, and the tables and views among them have their UUIDs.
+// expectKept fails the case unless the objects still exist and, for tables and views, still have
+// the same UUIDs.
 func (r *caseRun) expectKept(objects ...*object) {
 	for _, o := range objects {
 		if o.kind != namespaceKind {

@@ -113,7 +113,8 @@ func renameCases(k rest.Kind) []definition {
 	}
 }
 
-// rename renames an object and checks both names. The feature is as for tryFeature.
+// rename renames an object and checks the old and new names. See tryFeature for the meaning of
+// feature.
 func (r *caseRun) rename(feature string, from, to *object) {
 	r.tryFeature(feature, from.renameRequest(to))
 	r.expectStored(to, from.identity())

@@ -9,8 +9,8 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
-// This file sends each list of a request with several valid elements. If a server need not have a feature, a request
-// with one element comes first. A server that accepts this request must also accept the longer list.
+// This file tests each list in a request with several valid elements. For an optional feature, a
+// single-element request goes first: a server that accepts it must also accept the longer list.
 
 func listCases() []definition {
 	cases := slices.Concat(removalLists, requirementLists, otherLists)
@@ -20,7 +20,7 @@ func listCases() []definition {
 	return cases
 }
 
-// listCommit is a commit whose effect follows from its updates.
+// listCommit is a commit whose expected effect is derived from its updates.
 type listCommit struct {
 	id, title, source string
 	kind              rest.Kind
@@ -28,10 +28,11 @@ type listCommit struct {
 	format    int
 	snapshots int64
 	feature   string
-	// before contains the updates of each commit that prepares the case and shows that the server has the feature.
+	// before holds the updates of each setup commit. These commits also establish that the server
+	// supports the feature.
 	before  []string
 	updates string
-	// want is a further pattern for the metadata. Optional.
+	// want is an optional extra pattern for the metadata.
 	want string
 }
 
@@ -45,7 +46,8 @@ func (c listCommit) run(r *caseRun) {
 	r.expectContent("in the reloaded metadata", o.metadata, c.want)
 }
 
-// prepareFeature sends a commit that another case tests. It skips the case if the server lacks the feature, or fails with it.
+// prepareFeature sends a setup commit that another case tests. It skips this case if the server
+// doesn't support the feature or gets it wrong.
 func (r *caseRun) prepareFeature(feature string, o *object, updates string) {
 	if r.Err != nil {
 		return
@@ -57,14 +59,16 @@ func (r *caseRun) prepareFeature(feature string, o *object, updates string) {
 	r.endWith(a, a.err)
 }
 
-// requireElements skips the case if a list of the metadata is too short, because the server keeps no history.
+// requireElements skips the case if a metadata list has fewer than n elements, as it does on
+// servers that keep no history.
 func (r *caseRun) requireElements(o *object, list string, n int) {
 	if len(rest.AsList(o.metadata[list])) < n {
 		r.end(runner.Repeatsf("needs %d %s, but the server kept fewer", n, list))
 	}
 }
 
-// forEach returns a JSON element for each number, which replaces each # in the template.
+// forEach expands the template once per number, replacing every #, and joins the results with
+// commas.
 func forEach(template string, numbers ...int) string {
 	return join(rest.Map(numbers, func(n int) string { return strings.ReplaceAll(template, "#", fmt.Sprint(n)) })...)
 }
@@ -218,8 +222,9 @@ var removalLists = []definition{
 	}),
 }
 
-// testRemovals replaces a part of a table five times. It removes one of the old parts, and then three with one update.
-// The selector is the member of the metadata with the ID of the current part.
+// testRemovals replaces a table's schema or partition spec five times, removes one of the old ones,
+// and then removes three more in a single update. selector is the metadata field that holds the
+// current ID.
 func (r *caseRun) testRemovals(action, selector string, replace func(n int) string) {
 	o := r.newTableInFormat(defaultFormat)
 	r.requireColumnIDs(o)
@@ -257,7 +262,8 @@ var requirementLists = []definition{
 	}),
 }
 
-// testRequirements sends a commit for each requirement in which only that one is not met, and then one that meets all.
+// testRequirements sends one commit per requirement in which only that requirement fails, followed
+// by a commit that meets them all.
 func (r *caseRun) testRequirements(o *object, all ...requirement) {
 	met := rest.Map(all, func(q requirement) string { return q.met })
 	for i, q := range all {
@@ -319,7 +325,8 @@ func testLongTransaction(r *caseRun) {
 	}
 }
 
-// testDeepNamespace uses a namespace in a path, in a query, and in the identifiers of bodies. Two of its levels are equal.
+// testDeepNamespace uses a multi-level namespace in a path, a query and request bodies. Two of its
+// levels have the same name.
 func (r *caseRun) testDeepNamespace(k rest.Kind) {
 	parent := r.newChild(r.newChild(r.newNamespace(), "b"), "a")
 	o := &object{kind: k, namespace: r.newChild(parent, "b"), name: "one"}

@@ -11,7 +11,7 @@ import (
 var loadCases = []definition{
 	newCase("loadTable/snapshots-all", must, "", "all snapshots are returned by default", func(r *caseRun) {
 		o := r.newTableWithSnapshots(2)
-		want := snapshotIDs(o.metadata) // of the last commit
+		want := snapshotIDs(o.metadata) // from the last commit
 		r.expectNames("the default snapshot list", snapshotIDs(r.load(o)), want...)
 		r.expectNames("the snapshot list with snapshots=all", snapshotIDs(o.update(r.succeed(o.snapshotsRequest("all")))), want...)
 	}),
@@ -77,7 +77,7 @@ func snapshotIDs(metadata jsonObject) []string {
 	return rest.Map(rest.AsList(metadata["snapshots"]), func(snapshot any) string { return encode(rest.AsObject(snapshot)["snapshot-id"]) })
 }
 
-// conditional sends the request source, and returns q with the ETag of the response in If-None-Match.
+// conditional sends source, and returns q with If-None-Match set to the response's ETag.
 func (r *caseRun) conditional(q, source rest.Request) rest.Request {
 	if q.IfNoneMatch = r.prepare(source).Header.Get("ETag"); q.IfNoneMatch == "" {
 		r.skipf("the server sent no ETag")

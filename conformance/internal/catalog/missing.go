@@ -11,7 +11,8 @@ func (r *caseRun) inMissingNamespace(k rest.Kind) *object {
 	return &object{kind: k, namespace: r.NewNamespaceName(), name: "one"}
 }
 
-// missingCases returns a case for each operation that gets the name of a missing namespace, table or view.
+// missingCases returns cases that call each operation with the name of a nonexistent namespace,
+// table or view.
 func missingCases() (cases []definition) {
 	add := func(k rest.Kind, missing string, want rejection, requests func(*object) []rest.Request) {
 		for i, example := range requests(&object{kind: k, namespace: "n", name: "n"}) {

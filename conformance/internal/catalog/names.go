@@ -7,8 +7,8 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 )
 
-// nameCases returns the cases for unusual names. The spec allows any string, but a server may refuse a name.
-// If it accepts the name, the other operations must work with it.
+// nameCases returns the cases for unusual names. The spec allows any string, but a server may
+// reject a name. If it accepts one, the other operations must work with it.
 func nameCases() (cases []definition) {
 	for _, n := range []struct{ id, feature, name string }{
 		{"space", "a space", "a b"},
@@ -24,7 +24,7 @@ func nameCases() (cases []definition) {
 			cases = append(cases, newCase("create"+kindName(k)+"/name-"+n.id, should, "parameter "+string(k), title,
 				func(r *caseRun) { r.testObjectName(feature, r.newName(k).sibling(k, n.name)) }))
 		}
-		if n.id != "dot" { // it separates the levels in the suite's names
+		if n.id != "dot" { // the suite uses dots to separate namespace levels
 			cases = append(cases, newCase("createNamespace/name-"+n.id, should, "parameter namespace", title,
 				func(r *caseRun) { r.testNamespaceName(feature, r.NewNamespaceName()+n.name) }))
 		}
@@ -32,10 +32,11 @@ func nameCases() (cases []definition) {
 	return cases
 }
 
-// requireAddressable skips the case if the server cannot look up a path. The run could not remove such an object.
+// requireAddressable skips the case if the server can't route the request's path, since the run
+// would be unable to clean up an object with that name.
 func (r *caseRun) requireAddressable(feature string, q rest.Request) {
 	observe := r.OnResponse
-	r.OnResponse = nil // the responses of a router belong to no operation
+	r.OnResponse = nil // don't check a router's responses against operation schemas
 	got := r.send(q)
 	r.OnResponse = observe
 	if got.Status != http.StatusNotFound || !bytes.Contains(got.Body, []byte("NoSuch")) {

@@ -71,7 +71,7 @@ var namespaceCases = []definition{
 		r.expectAbsent(rest.NamespacePath(name), "after it was dropped")
 		r.succeed(rest.CreateNamespaceRequest(name, nil))
 	}),
-	// The spec does not say whether a namespace with only namespaces is empty.
+	// The spec doesn't say whether a namespace that contains only namespaces counts as empty.
 	newCase("dropNamespace/has-namespace", quality, "response 409", "dropping a namespace that has a child namespace returns 409", func(r *caseRun) {
 		parent := r.newNamespace()
 		child := r.newChild(parent, "child")
@@ -125,7 +125,8 @@ func (r *caseRun) newChild(parent, level string) string {
 	return name
 }
 
-// listChildren returns the request for the namespaces in a parent, or for the top level if the parent is "".
+// listChildren returns a request that lists the children of parent, or the top-level namespaces if
+// parent is "".
 func listChildren(parent string) rest.Request {
 	if parent == "" {
 		return rest.Get("/namespaces")
@@ -133,8 +134,8 @@ func listChildren(parent string) rest.Request {
 	return withQuery(rest.Get("/namespaces"), "parent="+strings.TrimPrefix(rest.NamespacePath(parent), "/namespaces/"))
 }
 
-// expectListed fails the case unless the list has the name. It reads the list several times if necessary, because
-// other cases drop namespaces, which can move entries between pages.
+// expectListed fails the case unless the list contains name. It tries several times, because other
+// cases drop namespaces concurrently, which can shift entries between pages.
 func (r *caseRun) expectListed(name string, list rest.Request) {
 	for range 3 {
 		if slices.Contains(r.listAll(list), name) {
@@ -165,7 +166,8 @@ func propertiesRequest(namespace, body string) rest.Request {
 	return rest.Post(rest.NamespacePath(namespace)+"/properties", parse(body))
 }
 
-// newNamespaceWithProperties creates a namespace with conform.old and conform.kept. Servers need not store properties.
+// newNamespaceWithProperties creates a namespace with the properties conform.old and conform.kept.
+// It skips the case if the server doesn't store namespace properties.
 func (r *caseRun) newNamespaceWithProperties() string {
 	name := r.NewNamespaceName()
 	r.tryFeature(namespaceProperties, rest.CreateNamespaceRequest(name, map[string]string{"conform.old": "1", "conform.kept": "1"}))
@@ -175,7 +177,8 @@ func (r *caseRun) newNamespaceWithProperties() string {
 	return name
 }
 
-// updateProperties changes a new namespace, compares its properties with the pattern, and returns the response.
+// updateProperties updates a new namespace, checks its properties against pattern, and returns the
+// response body.
 func (r *caseRun) updateProperties(body, pattern string) jsonObject {
 	name := r.newNamespaceWithProperties()
 	got := r.succeed(propertiesRequest(name, body))

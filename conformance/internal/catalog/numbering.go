@@ -9,8 +9,9 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 )
 
-// numbering is the way in which an engine gives IDs to the columns of a new table or view. The specs demand only
-// that the IDs are unique. A server may replace them at the creation, but must then replace each reference to them.
+// numbering describes how an engine assigns column IDs in a new table or view. The specs only
+// require the IDs to be unique. A server may reassign them on creation, but must then update every
+// reference to them.
 type numbering struct {
 	id, title string
 	// ids contains the ID for each # in numberedColumns.
@@ -54,7 +55,8 @@ func (n numbering) columns() string {
 	return text
 }
 
-// tableFields returns the members of a request in which identifiers, partitions and order use the columns id and last.
+// tableFields returns the fields of a create request whose identifier fields, partition spec and
+// sort order refer to the columns "id" and "last".
 func (n numbering) tableFields() string {
 	return fmt.Sprintf(`"schema":{"type":"struct","schema-id":0,"identifier-field-ids":[%[1]d,%[2]d],"fields":[%[3]s]},`+
 		`"partition-spec":{"spec-id":0,"fields":[{"field-id":%[4]d,"source-id":%[2]d,"name":"last","transform":"identity"},`+
@@ -92,10 +94,11 @@ func (n numbering) testViewVersion(r *caseRun) {
 	o := r.newObject(rest.Views)
 	schema := fmt.Sprintf(`{"action":"add-schema","last-column-id":%d,"schema":{"type":"struct","schema-id":1,"fields":[%s]}}`, slices.Max(n.ids), n.columns())
 	got := r.succeed(o.commitRequest("", join(schema, addVersion(2, sparkSQL), useLastVersion)))
-	r.expectApplied(o, got, columnsPattern(n.columns())) // no file depends on the IDs of a view
+	r.expectApplied(o, got, columnsPattern(n.columns())) // no files depend on a view's column IDs
 }
 
-// expectReferences fails the case unless the identifiers, partitions and order of tableMembers still use their columns.
+// expectReferences fails the case unless the identifier fields, partition spec and sort order from
+// tableFields still refer to the same columns.
 func (r *caseRun) expectReferences(o *object) {
 	ids := o.columnIDs()
 	first := jsonObject{"source-id": ids["id"]}
@@ -107,7 +110,7 @@ func (r *caseRun) expectReferences(o *object) {
 	})
 }
 
-// columnIDs returns the IDs of the current columns by their names.
+// columnIDs maps the names of the current top-level columns to their IDs.
 func (o *object) columnIDs() map[string]int64 {
 	ids := map[string]int64{}
 	for _, field := range rest.AsList(rest.AsObject(o.metadata["current-schema"])["fields"]) {
@@ -116,7 +119,8 @@ func (o *object) columnIDs() map[string]int64 {
 	return ids
 }
 
-// prependColumn adds a first column, as ALTER TABLE does. The IDs are then out of order, and the server must keep them.
+// prependColumn adds a column in first position, as ALTER TABLE can. That puts the IDs out of
+// order, and the server must keep them as they are.
 func (r *caseRun) prependColumn(o *object) {
 	id := int(asInt(o.metadata["last-column-id"])) + 1
 	schema := jsonObject{}

@@ -20,14 +20,15 @@ const columns = `{"id":1,"name":"id","type":"long","required":true},{"id":2,"nam
 
 const defaultFormat = 2
 
-// object is a table or a view, or a namespace that has the name of one. It need not exist.
+// object is a table, a view, or a namespace whose name collides with one. It need not exist on the
+// server.
 type object struct {
 	kind            rest.Kind
 	namespace, name string
-	// first and metadata are the metadata in the first and in the last response that update has read.
+	// first and metadata come from the first and the latest response passed to update.
 	first, metadata jsonObject
 	file            string // the last metadata-location
-	response        []byte // the last body that update has read
+	response        []byte // the latest body passed to update
 }
 
 func head(path string) rest.Request { return rest.Request{Method: http.MethodHead, Path: path} }
@@ -65,18 +66,18 @@ func (o *object) identifier() jsonObject {
 	return jsonObject{"namespace": rest.SplitNamespace(o.namespace), "name": o.name}
 }
 
-// sibling returns another name in the namespace of o.
+// sibling returns an object with the given kind and name in o's namespace.
 func (o *object) sibling(k rest.Kind, name string) *object {
 	return &object{kind: k, namespace: o.namespace, name: name}
 }
 
-// identity returns a pattern for metadata with the UUID of o.
+// identity returns a pattern that matches metadata with o's UUID.
 func (o *object) identity() string {
 	return o.expand(fmt.Sprintf(`{"%s-uuid":"${%[1]s-uuid}"}`, o.kind))
 }
 
-// createRequest returns the request that creates o. The JSON members in changes replace those of the usual request,
-// and null removes a member.
+// createRequest returns a request that creates o. The JSON fields in changes override those of the
+// default request, and null removes a field.
 func (o *object) createRequest(changes string) rest.Request {
 	body := jsonObject{"name": o.name, "schema": parse(`{"type":"struct","schema-id":0,"fields":[` + columns + `]}`)}
 	if o.kind == rest.Views {
@@ -101,7 +102,8 @@ func (o *object) registerRequest(file string) rest.Request {
 	return rest.RegisterRequest(o.kind, o.namespace, o.name, file)
 }
 
-// commitBody returns a commit. The arguments are elements of JSON arrays, with the variables of expand.
+// commitBody returns the body of a commit. The arguments are comma-separated JSON array elements,
+// and may use the variables that expand substitutes.
 func (o *object) commitBody(requirements, updates string) jsonObject {
 	parsed := parse(o.expand("[" + updates + "]"))
 	o.adaptSnapshots(rest.AsList(parsed))
@@ -112,8 +114,9 @@ func (o *object) commitRequest(requirements, updates string) rest.Request {
 	return rest.Post(o.path(), o.commitBody(requirements, updates))
 }
 
-// expand replaces the variables in JSON text, because the server chooses IDs and locations. ${NAME} is a member of
-// the last metadata, and ${first:NAME} of the first. ${now} is a time by the server's clock, if the metadata has one.
+// expand substitutes server-assigned values, such as IDs and locations, into JSON text. ${NAME} is
+// a field of the latest metadata, and ${first:NAME} is a field of the first. ${now} is a timestamp
+// based on the server's clock if the metadata has one, and on the local clock otherwise.
 func (o *object) expand(text string) string {
 	return os.Expand(text, func(variable string) string {
 		name, isFirst := strings.CutPrefix(variable, "first:")
@@ -132,8 +135,8 @@ func (o *object) expand(text string) string {
 	})
 }
 
-// update reads the metadata in a response, and returns it. It adds members such as current-schema, so that patterns
-// need not know the IDs that the server has chosen.
+// update stores and returns the metadata in a response. It adds synthetic fields such as
+// current-schema, so that patterns don't depend on server-assigned IDs.
 func (o *object) update(got rest.Response) jsonObject {
 	m, body := jsonObject{}, bodyOf(got)
 	maps.Copy(m, rest.AsObject(body["metadata"]))
@@ -181,7 +184,7 @@ func (r *caseRun) newObject(k rest.Kind) *object { return r.create(r.newName(k))
 // load returns the metadata of an object that must exist.
 func (r *caseRun) load(o *object) jsonObject { return o.update(r.succeed(rest.Get(o.path()))) }
 
-// expectStored fails the case unless the object exists, and its metadata contains the pattern.
+// expectStored fails the case unless the object exists and its metadata matches the pattern.
 func (r *caseRun) expectStored(o *object, pattern any) {
 	got := r.send(rest.Get(o.path()))
 	if got.Status == http.StatusNotFound {
@@ -191,7 +194,7 @@ func (r *caseRun) expectStored(o *object, pattern any) {
 	r.expectFormat(o)
 }
 
-// expectApplied fails the case unless both the response and the stored metadata contain the pattern.
+// expectApplied fails the case unless both the response and the stored metadata match the pattern.
 func (r *caseRun) expectApplied(o *object, got rest.Response, pattern any) {
 	returned := o.update(got)
 	r.expectStored(o, pattern) // first, because this failure is worse
@@ -200,14 +203,16 @@ func (r *caseRun) expectApplied(o *object, got rest.Response, pattern any) {
 	r.inspected = nil // later expectations are about the loaded metadata
 }
 
-// expectAbsent fails the case if the resource at a path can be loaded. Other cases test the status of the refusal.
+// expectAbsent fails the case if the resource at path can be loaded. Other cases check the error
+// status.
 func (r *caseRun) expectAbsent(path, when string) {
 	if r.send(rest.Get(path)).OK() {
 		r.end(runner.Failf("%s could be loaded %s", path, when).Wantf("404"))
 	}
 }
 
-// watch reads objects. It returns a function that describes their first change since then, or returns "".
+// watch loads the objects and returns a function that reloads them and describes the first
+// difference, or returns "" if there is none.
 func (r *caseRun) watch(objects ...*object) func() string {
 	read := func() jsonObject {
 		state := jsonObject{}
@@ -239,7 +244,7 @@ func (r *caseRun) watch(objects ...*object) func() string {
 	}
 }
 
-// stableFields removes the parts of metadata that a server may change without a request to do so.
+// stableFields strips the parts of metadata that a server may change on its own.
 func stableFields(metadata jsonObject) jsonObject {
 	delete(metadata, "last-updated-ms")
 	delete(metadata, "metadata-log")

@@ -12,7 +12,7 @@ import (
 
 const (
 	listSize = 5   // entries in the lists of the pagination cases
-	longList = 105 // more than 100, a common limit of queries
+	longList = 105 // exceeds 100, a common query limit
 	pageSize = 2
 	maxPages = 1000
 )
@@ -36,7 +36,8 @@ func pageCases() (cases []definition) {
 	return cases
 }
 
-// newNamespaceList creates nested namespaces. It returns the request that lists them, and their names.
+// newNamespaceList creates nested namespaces, and returns their names and a request that lists
+// them.
 func (r *caseRun) newNamespaceList(size int) (list rest.Request, names []string) {
 	parent := r.newNamespace()
 	for i := range size {
@@ -45,7 +46,8 @@ func (r *caseRun) newNamespaceList(size int) (list rest.Request, names []string)
 	return listChildren(parent), names
 }
 
-// newObjectList creates tables or views. It returns the request that lists them, and their full names.
+// newObjectList creates tables or views, and returns their full names and a request that lists
+// them.
 func (r *caseRun) newObjectList(k rest.Kind, size int) (list rest.Request, names []string) {
 	o := r.newName(k)
 	var creations []rest.Request
@@ -75,7 +77,8 @@ func (r *caseRun) testPages(list rest.Request, want []string) {
 	}
 }
 
-// testWithoutPageToken sends no pageSize, because the spec then has two rules that contradict each other.
+// testWithoutPageToken also omits pageSize, because the spec contradicts itself about a pageSize
+// without a pageToken.
 func (r *caseRun) testWithoutPageToken(list rest.Request, want []string) {
 	names, token := r.listPage(list)
 	if token != nil {
@@ -84,7 +87,8 @@ func (r *caseRun) testWithoutPageToken(list rest.Request, want []string) {
 	r.expectNames("the response", names, want...)
 }
 
-// testLongList does not put its namespaces into a parent of its own, because some servers have no nested namespaces.
+// testLongList doesn't give its namespaces a dedicated parent, because some servers don't support
+// nested namespaces.
 func (r *caseRun) testLongList(operation string, fill func(*caseRun, int) (rest.Request, []string)) {
 	list, want := listChildren(r.Client.Target.ParentNamespace), []string(nil)
 	if operation == "listNamespaces" {
@@ -133,7 +137,8 @@ func addQuery(q rest.Request, parameter string) rest.Request {
 // listAll returns the full names in all pages of a list.
 func (r *caseRun) listAll(list rest.Request) []string { return slices.Concat(r.listPages(list, "")...) }
 
-// listPages returns the full names in each page. parameter is the pageToken parameter of the first request, or "".
+// listPages returns the full names on each page. parameter is the first request's pageToken
+// parameter, or "" to omit it.
 func (r *caseRun) listPages(list rest.Request, parameter string) (pages [][]string) {
 	testsPages := parameter != ""
 	for seen := map[string]bool{}; !seen[parameter] && len(pages) < maxPages; {

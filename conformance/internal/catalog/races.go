@@ -10,7 +10,7 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 )
 
-// raceCases send different operations on the same objects at the same time.
+// raceCases run different operations concurrently on the same objects.
 var raceCases = []definition{
 	newCase("dropNamespace/race-create-table", must, "response 409", "a table created while its namespace is being dropped is not lost", func(r *caseRun) {
 		r.raceWithNamespaceDrop(func(o *object) rest.Request { return o.createRequest("") })
@@ -91,7 +91,7 @@ type timing struct {
 	gap      time.Duration
 }
 
-// timings vary, because the window of a race is at another point in each operation.
+// timings vary the order and delay, because each operation's race window is at a different point.
 var timings = []timing{{false, 0}, {true, 0}, {false, time.Millisecond}, {true, time.Millisecond}, {false, 5 * time.Millisecond}, {true, 5 * time.Millisecond}}
 
 // forEachTiming calls test with an unused name for each timing.
@@ -135,7 +135,7 @@ func (r *caseRun) raceRenameAndCommit(k rest.Kind) {
 		case renamed.Refused():
 			target = o
 		default:
-			return // the name is unknown
+			return // the rename's outcome is unknown
 		}
 		if r.expectStored(target, o.identity()); committed.OK() {
 			r.expectStored(target, hasProperty)
@@ -145,7 +145,7 @@ func (r *caseRun) raceRenameAndCommit(k rest.Kind) {
 	})
 }
 
-// raceForName renames the source to the target, while a rival also requests that name.
+// raceForName renames source to target while a competing request claims the same name.
 func (r *caseRun) raceForName(t timing, source, target *object, competing rest.Request) {
 	renamed, other := r.racePair(t, source.renameRequest(target), competing)
 	if r.findWinner([]rest.Response{renamed, other}) == 0 {
@@ -199,7 +199,7 @@ func testLoadRace(r *caseRun) {
 	o := r.newTableWithSnapshots(1)
 	for i, t := range timings {
 		n := int64(i + 2)
-		r.send(o.commitRequest("", setNumbered(i))) // it empties a cache, which the loads then fill
+		r.send(o.commitRequest("", setNumbered(i))) // invalidate any cache, so that the loads refill it
 		requests := slices.Repeat([]rest.Request{rest.Get(o.path())}, r.Options.Duplicates)
 		commit := i % 2
 		requests[commit] = o.commitRequest(assertMain(n-1), join(appendSnapshot(n), setNumbered(100+i)))

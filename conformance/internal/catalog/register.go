@@ -9,12 +9,12 @@ import (
 type registration struct {
 	source, target *object
 	response       rest.Response
-	// afterDrop is the response for the file of a dropped object.
+	// afterDrop is the response to registering a dropped object's file.
 	afterDrop rest.Response
 }
 
-// register registers a metadata file that the server has written. Some servers refuse the file of an existing object,
-// and others delete the file of a dropped object, so it tries both.
+// register registers a metadata file that the server wrote. Some servers reject the file of a live
+// object and others delete the file of a dropped one, so it tries both.
 func (r *caseRun) register(k rest.Kind) registration {
 	g := registration{source: r.newObject(k)}
 	g.target = g.source.sibling(k, "registered")

@@ -8,14 +8,15 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 )
 
-// requirement contains two forms of a requirement.
+// requirement holds the JSON of a commit requirement in a form that is met and a form that is not.
 type requirement struct{ met, unmet string }
 
 func uuidRequirement(k rest.Kind) requirement {
 	return requirement{assertUUID(k, "${"+string(k)+"-uuid}"), assertUUID(k, otherUUID)}
 }
 
-// idRequirement is a requirement for a member of the metadata. The updates in change give that member a new value.
+// idRequirement is a requirement on an ID field of the metadata. The updates in change give that
+// field a new value.
 type idRequirement struct{ name, schema, field, change string }
 
 var idRequirements = []idRequirement{
@@ -26,14 +27,14 @@ var idRequirements = []idRequirement{
 	{"default-sort-order-id", "AssertDefaultSortOrderId", "default-sort-order-id", evolveOrder},
 }
 
-// forms returns the requirement for a table after the change.
+// forms returns the met and unmet forms for a table that r.change has been applied to.
 func (r idRequirement) forms() requirement {
 	const format = `{"type":"assert-%s",%[1]q:${%s}}`
 	return requirement{fmt.Sprintf(format, r.name, r.field), fmt.Sprintf(format, r.name, "first:"+r.field)}
 }
 
-// requirementCases returns a case in which each requirement is met, and one in which it is not. The cases of
-// assert-create are in stagedCases.
+// requirementCases returns a met and an unmet case for each requirement type, except for
+// assert-create, which stagedCases covers.
 func requirementCases() []definition {
 	var tables []commitCase
 	for _, r := range idRequirements {

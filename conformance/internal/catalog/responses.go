@@ -16,11 +16,12 @@ import (
 	"github.com/onceberg/onceberg/internal/wire/speccheck"
 )
 
-// SchemaCase is the ID of the cases that compare all responses of an operation with the spec's schemas. A wrong member
-// thus fails one case, and not each case that loads a table.
+// SchemaCase is the ID of the cases that validate all of an operation's responses against the
+// spec's schemas. That way a bad field fails one case, rather than every case that loads a table.
 const SchemaCase = "schema"
 
-// JudgesWholeRun reports whether a case judges the responses of all other cases, and so also those of races.
+// JudgesWholeRun reports whether a case checks the responses that all other cases received,
+// including those from races.
 func JudgesWholeRun(caseID string) bool {
 	return caseID == SchemaCase || strings.HasPrefix(caseID, invariant.CaseID)
 }
@@ -29,23 +30,24 @@ const maxViolations = 8 // in a finding
 
 var loadSpec = sync.OnceValues(func() (*speccheck.Spec, error) { return speccheck.New(speccheck.AllowNullSnapshotID) })
 
-// responseLog collects the violations of schemas and invariants during a run.
+// responseLog collects schema and invariant violations during a run.
 type responseLog struct {
 	mu        sync.Mutex
 	cases     map[string]*caseLog // by OPERATION/CASE
-	shortened sync.Map            // the violations of which a sequence provides the example
+	shortened sync.Map            // violations that already have a shrunk sequence as their example
 }
 
-// caseLog contains an example for each violation that a case reports.
+// caseLog holds one example of each violation that a case will report.
 type caseLog struct {
 	examples map[string]example
-	// mustRun is true if a case has left a violation to this case, instead of failing.
+	// mustRun is true if another case deferred a violation to this one instead of failing, so this
+	// case has to run even if it wasn't selected.
 	mustRun bool
-	// controls contains the failed attempts of other cases without their tested difference.
+	// controls holds the failed control attempts of other cases; see testGroups.
 	controls []attempt
 }
 
-// example shows a violation at a place.
+// example is one occurrence of a violation.
 type example struct {
 	level       runner.Level
 	harm        runner.Harm
@@ -54,7 +56,7 @@ type example struct {
 	facts       runner.Facts
 }
 
-// update changes the log of a case, which it creates if necessary.
+// update calls change on the named case's log, creating the log if necessary.
 func (l *responseLog) update(name string, change func(*caseLog)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -64,7 +66,8 @@ func (l *responseLog) update(name string, change func(*caseLog)) {
 	change(l.cases[name])
 }
 
-// read returns the log of a case, and whether the run has anything to check for it.
+// read returns the named case's log. The log exists only if the run has had something to check for
+// that case.
 func (l *responseLog) read(name string) (log caseLog, exists bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -85,7 +88,7 @@ func (l *caseLog) add(e example, key string, replaces bool) {
 func (l *responseLog) check(call rest.Call) {
 	declared, err := loadSpec() // the schema cases report the error
 	op, got := call.Request.Operation(), call.Response
-	if err != nil || op == nil || got.Err != nil || got.IsThrottled() { // a gateway has its own format
+	if err != nil || op == nil || got.Err != nil || got.IsThrottled() { // a gateway uses its own error format
 		return
 	}
 	l.checkInvariants(call)
@@ -115,8 +118,9 @@ func schemaCases() (cases []definition) {
 	return append(cases, invariantCases()...)
 }
 
-// reportLog reports the violations in the log with a name. The log with the name input exists if the run has checked
-// anything. To get responses, it runs the cases of the operation that were not selected, but not their many copies and variants.
+// reportLog reports the violations logged under name. input names the log whose existence shows
+// that the run checked anything at all. To collect responses, reportLog first runs the operation's
+// unselected cases, except for their many format copies and variants.
 func (r *caseRun) reportLog(operation, input, name string) {
 	if _, err := loadSpec(); err != nil {
 		r.end(err)
@@ -139,7 +143,8 @@ func (r *caseRun) reportLog(operation, input, name string) {
 	}
 }
 
-// reportViolations fails the case with the serious examples, or else with the others.
+// reportViolations fails the case with the serious examples or, if there are none, the quality
+// ones.
 func (r *caseRun) reportViolations(examples map[string]example) {
 	keys, level, harm := slices.Sorted(maps.Keys(examples)), quality, runner.WrongDetail
 	if serious := slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return examples[key].level == quality }); len(serious) > 0 {
@@ -159,7 +164,7 @@ func (r *caseRun) reportViolations(examples map[string]example) {
 			continue
 		}
 		texts = append(texts, e.text)
-		// Of the examples with several requests, only the shortest one is repeated.
+		// Among examples with several requests, the report reproduces only the shortest.
 		if (i == 0 || len(examples[keys[i-1]].calls) == 1) && !slices.ContainsFunc(r.Calls, func(c rest.Call) bool { return c.Exchange() == e.calls[0].Exchange() }) {
 			r.Calls = append(r.Calls, e.calls...)
 		}

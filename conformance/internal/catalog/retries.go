@@ -5,8 +5,9 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
-// retryCases send a commit twice without a key, as some engines do after a lost response. The spec allows 409, but the
-// engine then deletes the files of a commit that was applied.
+// retryCases send a commit twice without an idempotency key, as some engines do after a lost
+// response. The spec allows a 409, but the engine then deletes the files of a commit that was
+// applied.
 var retryCases = []definition{
 	newCase("updateTable/repeat-first-append", quality, "response 409", "retrying a table's first append without a key does not return a 4xx", func(r *caseRun) {
 		o := r.newTableWithSnapshots(0)

@@ -2,7 +2,7 @@ package catalog
 
 import "github.com/onceberg/onceberg/conformance/internal/rest"
 
-// reuseCases return to a name that an earlier table or view had, or use names that a server can confuse.
+// reuseCases reuse the name of an earlier table or view, or use names that a server might confuse.
 func reuseCases(k rest.Kind) []definition {
 	name, noun := kindName(k), string(k)
 	return []definition{
@@ -53,16 +53,17 @@ func reuseCases(k rest.Kind) []definition {
 	}
 }
 
-// purge drops an object, with its files if the server allows that.
+// purge drops an object, along with its files if the server allows it.
 func (r *caseRun) purge(o *object) {
 	if o.kind == rest.Views || !r.send(withQuery(o.dropRequest(), rest.Purge)).OK() {
 		r.prepare(o.dropRequest())
 	}
 }
 
-// neighborCases test how an object affects the namespace and the other objects around it.
+// neighborCases test how an object interacts with its namespace and with nearby objects.
 var neighborCases = []definition{
-	// The spec does not forbid a shared folder, but a removal of orphan files then deletes the data of the other table.
+	// The spec doesn't forbid a shared directory, but orphan file removal would then delete the
+	// other table's data.
 	newCase("renameTable/own-location", quality, "", "a new table does not share the directory of a renamed table", func(r *caseRun) {
 		o := r.newObject(rest.Tables)
 		renamed := o.sibling(rest.Tables, "two")

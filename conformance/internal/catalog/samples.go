@@ -8,8 +8,9 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 )
 
-// samples returns the requests that get variants. Of several samples with the same operation, ID and type of update, only
-// the first one counts. So the samples with many optional members come first, and the other commit cases follow.
+// samples returns the requests that variants are derived from. When samples share an operation, ID
+// and update type, only the first is used, so those with the most optional fields come first,
+// followed by the other commit cases.
 func samples() []sample {
 	return slices.Concat(
 		namespaceSamples, creationSamples(), objectSamples(rest.Tables), objectSamples(rest.Views), readerSamples,
@@ -27,7 +28,7 @@ const (
 
 func fullTableCommits() []commitCase {
 	fullStatistics := strings.NewReplacer(`"fields":[1]`, `"fields":[1],"properties":{"ndv":"1"}`, `:100,`, `:8589934592,`).Replace(setStatistics)
-	// PyIceberg sends the sequence number 0 in format 1.
+	// PyIceberg sends sequence number 0 for v1 tables.
 	inFormat1 := join(strings.Replace(addSnapshot(2, 1, 0), `"summary"`, `"sequence-number":0,"summary"`, 1), setMain(2))
 	return []commitCase{
 		{covers: "add-schema", updates: join(addFull, useLastSchema)},
@@ -37,7 +38,8 @@ func fullTableCommits() []commitCase {
 		{covers: "add-snapshot", snapshots: 1, updates: appendSnapshot(2)},
 		{
 			id: "v1-add-snapshot", covers: "add-snapshot", format: 1, snapshots: 1, updates: inFormat1,
-			// Without this requirement, the variant without a parent equals a late first append, which a server may refuse.
+			// Without this requirement, the variant that omits the parent looks like a stale first
+			// append, which a server may reject.
 			requirements: `{"type":"assert-ref-snapshot-id","ref":"main","snapshot-id":1}`,
 		},
 		{id: "v3-add-snapshot", covers: "add-snapshot", format: 3, snapshots: 1, updates: appendSnapshot(2)},
@@ -64,7 +66,8 @@ var fullViewCommits = []commitCase{
 	{requirements: assertUUID(rest.Views, "${view-uuid}"), updates: setProperty},
 }
 
-// commitSamples converts commits to samples. Of the commits of other cases, which have a title, it takes the valid ones.
+// commitSamples converts commits to samples. Commits with a title belong to other cases, and are
+// included only if they are expected to succeed.
 func commitSamples(k rest.Kind, commits []commitCase) (converted []sample) {
 	for _, c := range commits {
 		s := sample{
@@ -137,7 +140,8 @@ var namespaceSamples = []sample{
 	},
 }
 
-// expectPages fails the case unless the pages of a list have the names. The request may ask for the first page.
+// expectPages fails the case unless the list's pages together contain exactly the wanted names.
+// list may already have an empty pageToken.
 func (r *caseRun) expectPages(list rest.Request, want ...string) {
 	parameters := strings.Split(list.Query, "&")
 	first := ""
@@ -147,7 +151,7 @@ func (r *caseRun) expectPages(list rest.Request, want ...string) {
 	r.expectNames("the pages together", slices.Concat(r.listPages(withQuery(list, strings.Join(parameters, "&")), first)...), want...)
 }
 
-// fullTable contains the members of a request for a table with partitions and a sort order.
+// fullTable holds the fields of a create request for a partitioned, sorted table.
 var fullTable = `"schema":` + strings.Replace(fullSchema, `"schema-id":1`, `"schema-id":0`, 1) +
 	`,"partition-spec":` + partitionSpec(0, 1, "bucket[16]") + `,"write-order":` + sortOrder(2)
 

@@ -14,8 +14,8 @@ const (
 		`"metrics":{"total-duration":{"time-unit":"nanoseconds","count":1,"total-duration":5}}}`
 )
 
-// scanCases test the operations of readers: scan planning, credentials, metrics and functions. The tables have no data
-// files, because the suite has no access to the storage.
+// scanCases test the operations that readers use: scan planning, credentials, metrics and
+// functions. The tables have no data files, because the suite has no access to storage.
 var scanCases = []definition{
 	newCase("planTableScan/empty-table", should, "", "the scan plan for an empty table has no files", func(r *caseRun) {
 		r.expectEmptyPlan(r.planEmptyTable(r.newObject(rest.Tables)))
@@ -30,7 +30,7 @@ var scanCases = []definition{
 		r.expectUnknownIDRejected(rest.Get(r.newObject(rest.Tables).path()+"/plan/"+otherUUID), "PlanId")
 	}),
 	newCase("cancelPlanning/cancel", must, "", "a plan can be canceled", func(r *caseRun) { r.sendForNewPlan(rest.DeleteRequest) }),
-	// A server without a record of its plans has nothing to release.
+	// A server that doesn't track its plans has nothing to cancel.
 	newCase("cancelPlanning/missing-plan", quality, "response 404", "an unknown plan returns 404", func(r *caseRun) {
 		r.expectUnknownIDRejected(rest.DeleteRequest(r.newObject(rest.Tables).path()+"/plan/"+otherUUID), "PlanId")
 	}),
@@ -59,7 +59,8 @@ var scanCases = []definition{
 	}),
 }
 
-// planEmptyTable plans a scan. The spec does not define the scan of a table without a snapshot, so a server may refuse it.
+// planEmptyTable plans a scan. The spec doesn't define scans of a table without snapshots, so a
+// server may reject it.
 func (r *caseRun) planEmptyTable(o *object) rest.Response {
 	return r.tryFeature("scan planning for a table without snapshots", rest.Post(o.path()+"/plan", jsonObject{}))
 }
@@ -73,7 +74,7 @@ func (r *caseRun) expectEmptyPlan(got rest.Response) {
 	}
 }
 
-// sendForNewPlan plans a scan, and sends a request for the path of the plan.
+// sendForNewPlan plans a scan and then sends a request to the plan's path.
 func (r *caseRun) sendForNewPlan(newRequest func(path string) rest.Request) rest.Response {
 	o := r.newObject(rest.Tables)
 	plan := r.planEmptyTable(o)
@@ -88,7 +89,8 @@ func (r *caseRun) sendForNewPlan(newRequest func(path string) rest.Request) rest
 	return r.expectSuccess(q, got)
 }
 
-// expectUnknownIDRejected sends a request with an invented ID. IDs are opaque, so the server may also find it malformed.
+// expectUnknownIDRejected sends a request with a made-up ID and expects a 404. IDs are opaque, so a
+// 400 for a malformed ID is acceptable too.
 func (r *caseRun) expectUnknownIDRejected(q rest.Request, resource string) {
 	if r.send(q).Status != http.StatusBadRequest {
 		r.expectRejected(q, notFound(resource))

@@ -3,7 +3,7 @@ package catalog
 import "strings"
 
 const (
-	// largeID changes if a server reads it as a floating-point number.
+	// largeID loses precision if a server parses it as a float64.
 	largeID        = 1<<63 - 25
 	snapshotSource = "schema AddSnapshotUpdate"
 	refSource      = "schema SetSnapshotRefUpdate"

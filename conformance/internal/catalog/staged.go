@@ -17,7 +17,7 @@ var stagedCases = []definition{
 		r.expectFormat(o)
 		r.expectAbsent(o.path(), "although it was only staged")
 	}),
-	// A server may also find the conflict only at the commit.
+	// A server may also defer detecting the conflict until the commit.
 	newCase("createTable/staged-exists", quality, "response 409", "staging the name of an existing table returns 409", func(r *caseRun) {
 		o := r.newObject(rest.Tables)
 		r.expectRejected(o.stageRequest(), alreadyExists, o)
@@ -60,14 +60,15 @@ func (r *caseRun) stage(o *object) *object {
 	return o
 }
 
-// stagedCommit returns the commit that creates a staged table, with further updates.
+// stagedCommit returns the commit that creates a staged table, with any extra updates appended.
 func (o *object) stagedCommit(updates string) rest.Request {
 	body := o.commitBody(assertCreate, updates)
 	body["updates"] = append(rest.CreationUpdates(o.metadata), rest.AsList(body["updates"])...)
 	return rest.Post(o.path(), body)
 }
 
-// stagedCommitWithLayout returns the commit that creates a staged table with its partitions and its order.
+// stagedCommitWithLayout is like stagedCommit, but includes the staged table's partition spec and
+// sort order.
 func (o *object) stagedCommitWithLayout() rest.Request {
 	q := o.stagedCommit("")
 	for _, update := range rest.AsList(rest.AsObject(q.Body)["updates"]) {

@@ -1,8 +1,10 @@
-// Package catalog contains the cases for the operations of Iceberg's REST spec. They send no idempotency keys.
+// Package catalog contains the conformance cases for the operations of the Iceberg REST spec. None
+// of them sends an idempotency key. Start with [Cases] and definitions in suite.go; expect.go and
+// object.go have the helpers that cases are written with.
 //
-// A case prepares objects, sends the request under test, and states its expectations. The first problem ends the case:
-// later requests are not sent, and later expectations are ignored. A problem of the preparation makes the case
-// inconclusive, because another case tests that request.
+// A case sets up objects, sends the request under test, and checks its expectations. The first
+// problem ends the case: later requests aren't sent and later expectations are ignored. A problem
+// during setup makes the case inconclusive, since another case tests that request.
 package catalog
 
 import (
@@ -18,7 +20,7 @@ import (
 	"github.com/onceberg/onceberg/spec"
 )
 
-// Documents in the sources of cases. A source without one of them is a part of the REST spec.
+// Prefixes for a case's source. A source without one refers to the REST spec.
 const (
 	restSpec  = "rest-catalog-open-api.yaml, "
 	tableSpec = "Iceberg table spec, "
@@ -31,7 +33,7 @@ const (
 	quality = runner.Quality
 )
 
-// Untested contains the reason for each operation, update or requirement that has no case.
+// Untested maps each operation, update or requirement that has no case to the reason why.
 var Untested = map[string]string{
 	"getToken":    "it is deprecated; --credential uses it to get a token, and the run stops if that fails",
 	"signRequest": "verifying a signature would take a request to the object store",
@@ -41,18 +43,21 @@ var Untested = map[string]string{
 type definition struct {
 	runner.Description
 	run func(*caseRun)
-	// inAllFormats is true if the case also runs for tables in formats 1 and 3.
+	// inAllFormats is true if the case also runs against v1 and v3 tables.
 	inAllFormats bool
-	// firstFormat is the oldest format that has the tested rule. Optional.
+	// firstFormat, if set, is the first format version that the rule applies to.
 	firstFormat int
-	// isDerived is true for the copy of a case in another format, and for the variants of a request.
+	// isDerived is true for generated cases: copies for other format versions, and request
+	// variants.
 	isDerived bool
-	// omits contains the optional members that the case leaves out, as in variant.Variant.Place.
+	// omits lists the optional fields that the case leaves out, in the form of
+	// variant.Variant.Place.
 	omits []string
 }
 
-// newCase returns the case with the name OPERATION/CASE. The source is a part of the operation such as "response 404",
-// a component such as "schema PageToken", or a section of another document. Without it, the operation is the source.
+// newCase defines a case named OPERATION/CASE. source cites part of the operation ("response 404"),
+// a spec component ("schema PageToken") or a section of another document. If it is empty, it
+// defaults to the operation.
 func newCase(name string, level runner.Level, source, title string, run func(*caseRun)) definition {
 	operation, id, _ := strings.Cut(name, "/")
 	switch {
@@ -122,8 +127,9 @@ func Cases() []runner.Case {
 	return cases
 }
 
-// originals returns, for each member that the case omits, the first variant that omits it. A case that is no variant
-// can test more than the omission, so only a variant of its own operation explains its failure.
+// originals returns, for each field that d omits, the first omit-* variant that omits the same
+// field. A handwritten case may test more than the omission, so only a variant of the same
+// operation can explain its failure.
 func (d definition) originals() (names []string) {
 	for _, field := range d.omits {
 		i := slices.IndexFunc(definitions(), func(other definition) bool {
@@ -136,7 +142,7 @@ func (d definition) originals() (names []string) {
 	return names
 }
 
-// clientQuirks are the quality cases whose requests the spec does not allow, although clients send them.
+// clientQuirks lists the quality cases whose requests the spec doesn't allow but real clients send.
 var clientQuirks = []string{"capital-false", "null-members", "no-properties", lateSchema, firstAppend}
 
 func (d definition) runIn(s *runner.Session, shared *sharedState) error {
@@ -151,7 +157,7 @@ func (d definition) runIn(s *runner.Session, shared *sharedState) error {
 		slices.Contains(result.Symptoms, "500") && !slices.Contains(clientQuirks, d.ID) {
 		r.Err = runner.ServerErrorf("%s", result.Finding).WithMarkOf(result)
 	}
-	// A remark, a skip or a quality finding must not hide a violation that the case has noted before.
+	// Don't let a remark, a skip or a quality finding hide a violation that the case noted earlier.
 	if !runner.NewResult(d.Level, r.Err).IsSerious() && runner.NewResult(d.Level, r.minorProblem).IsSerious() {
 		r.Err = r.minorProblem
 	}

@@ -76,15 +76,16 @@ func (r *caseRun) newTablePair() (a, b *object) {
 	return a, r.create(a.sibling(rest.Tables, "two"))
 }
 
-// newTransactionTables creates two tables, and makes sure that a correct transaction on them succeeds.
+// newTransactionTables creates two tables and verifies that a valid transaction on them succeeds.
 func (r *caseRun) newTransactionTables() (a, b *object) {
 	a, b = r.newTablePair()
 	r.prepare(transaction(a.commitBody("", setNumbered(0)), b.commitBody("", setNumbered(0))))
 	return a, b
 }
 
-// expectTransactionRejected sends transactions with one correct change and one that the server must refuse. Each table gets
-// the wrong change once, because a server may process the tables in any order.
+// expectTransactionRejected sends transactions that pair a valid change with one that the server
+// must reject. Each table gets the bad change once, because a server may process the tables in any
+// order.
 func (r *caseRun) expectTransactionRejected(requirements, updates string, want rejection) {
 	a, b := r.newTransactionTables()
 	r.expectRejected(transaction(a.commitBody("", setProperty), b.commitBody(requirements, updates)), want, a, b)

@@ -9,13 +9,14 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 )
 
-// The REST spec declares types and transforms as strings. So the values in this file come from the table spec.
+// The REST spec declares types and transforms as plain strings, so the values in this file come
+// from the table spec.
 
 // column is a column to test. In its JSON, each # becomes an unused field ID.
 type column struct {
-	// typeJSON is the type, and more contains further members of the field, each after a comma.
+	// typeJSON is the column's type. more holds additional JSON fields, each preceded by a comma.
 	typeJSON, more string
-	// transform is the transform of a partition field and a sort field for the column. Optional.
+	// transform, if set, adds a partition field and a sort field on the column.
 	transform string
 }
 
@@ -32,7 +33,7 @@ var (
 		{"map with struct keys", mapOf(structOf(`"long"`), structOf(`"fixed[1]"`))},
 		{"struct of structs", structOf(structOf(structOf(mapOf(`"date"`, `"binary"`))))},
 	}
-	// sourceTypes contains the types for which each transform is defined.
+	// sourceTypes pairs transforms with the types that they are defined for.
 	sourceTypes = [][2]string{
 		{"identity", strings.Join(primitiveTypes, " ")},
 		{"bucket[16]", "int long decimal(9,2) date time timestamp timestamptz string uuid fixed[16] binary"},
@@ -83,7 +84,7 @@ func typeTrials(format int) (trials []trial[column]) {
 		trials = append(trials, trial[column]{input: column{typeJSON: nested[1]}, id: nested[0], label: "a " + nested[0]})
 	}
 	for _, name := range format3Types {
-		if format >= 3 { // servers add the types of format 3 one by one
+		if format >= 3 { // servers adopt the v3 types one at a time
 			trials = append(trials, trial[column]{column{typeJSON: encode(name)}, name, "type " + name, true})
 		}
 	}
@@ -108,7 +109,8 @@ func transformTrials(format int) (trials []trial[column]) {
 	return trials
 }
 
-// defaultTrials returns columns with default values. A server may refuse them, but not change them.
+// defaultTrials returns columns with default values. A server may reject them, but must not alter
+// them.
 func defaultTrials(int) (trials []trial[column]) {
 	for _, row := range defaultValues {
 		c := column{typeJSON: encode(row[0]), more: fmt.Sprintf(`,"initial-default":%s,"write-default":%[1]s`, row[1])}
@@ -117,7 +119,8 @@ func defaultTrials(int) (trials []trial[column]) {
 	return trials
 }
 
-// columnCases send all columns of a kind in a new table or view, and in a commit.
+// columnCases send every type, transform or default value, both in a create request and in a
+// commit.
 func columnCases() (cases []definition) {
 	add := func(k rest.Kind, format int, id, source, subject string, trials func(format int) []trial[column]) {
 		for _, operation := range []string{"create" + kindName(k), commitOperation(k)} {
@@ -140,10 +143,12 @@ func columnCases() (cases []definition) {
 	return cases
 }
 
-// testColumns creates an object with further columns, or adds them in a commit.
+// testColumns creates an object with the extra columns or, if inCommit is set, adds them in a
+// commit.
 func (r *caseRun) testColumns(o *object, inCommit bool, extra []column) {
 	if extra == nil {
-		extra = []column{{typeJSON: `"int"`}} // Java refuses to select the last schema if the commit has added no new one
+		// Java rejects schema ID -1 if the commit didn't add a new schema.
+		extra = []column{{typeJSON: `"int"`}}
 	}
 	fields, partitions, order := []string{columns}, []string(nil), []string(nil)
 	lastID := 3 + len(extra) // nested fields come after the columns
@@ -156,7 +161,7 @@ func (r *caseRun) testColumns(o *object, inCommit bool, extra []column) {
 		if c.transform != "" {
 			partitions = append(partitions, fmt.Sprintf(`{"source-id":%d,"name":"p%[1]d","field-id":%d,"transform":%q}`, 4+i, 1000+i, c.transform))
 		}
-		if c.transform != "" && c.transform != "void" { // it defines no order
+		if c.transform != "" && c.transform != "void" { // void defines no order
 			order = append(order, fmt.Sprintf(`{"source-id":%d,"transform":%q,"direction":"asc","null-order":"nulls-first"}`, 4+i, c.transform))
 		}
 	}

@@ -39,8 +39,8 @@ func updateCases() []definition {
 	return cases
 }
 
-// commonUpdates returns the cases for both tables and views. The spec states the rule for unknown updates only for tables,
-// so the caller chooses its level.
+// commonUpdates returns the cases shared by tables and views. The spec states the rule about
+// unknown updates only for tables, so the caller supplies its level.
 func commonUpdates(unknownLevel runner.Level) []commitCase {
 	return []commitCase{
 		{

@@ -14,35 +14,38 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/variant"
 )
 
-// sampleCase begins the IDs of the cases that report the failure of an unchanged sample.
+// sampleCase is the ID prefix of the cases that report failures of an unmodified sample.
 const sampleCase = "sample"
 
-// sample is a valid request, from which package variant derives further ones.
+// sample is a valid request from which package variant derives others.
 type sample struct {
-	// id distinguishes the cases of several samples of one operation. Optional.
+	// id distinguishes several samples of the same operation. It is optional.
 	id string
-	// covers is the type of update or requirement whose members vary. If it is "", the other members and the parameters vary.
+	// covers is the update or requirement type whose fields are varied. If it is empty, the
+	// remaining fields and the parameters are varied instead.
 	covers string
 	kind   rest.Kind
-	// format is the format version that the table needs. Optional.
+	// format is the format version that the table needs, if any.
 	format int
-	// feature is as for tryFeature. A server that accepts the sample has the feature, and must accept the variants.
+	// feature names an optional feature; see tryFeature. A server that accepts the sample supports
+	// the feature, and must then accept the variants too.
 	feature string
-	// omissionsOnly is true if another sample varies the values of the same members.
+	// omissionsOnly is true if another sample already varies the values of the same fields.
 	omissionsOnly bool
 
-	// setUp prepares the request. The object has an unused name in an existing namespace. Optional.
+	// setUp, if set, runs before the request. o has an unused name in an existing namespace.
 	setUp func(r *caseRun, o *object)
-	// before contains the updates of each further commit that prepares the request. Optional.
+	// before holds the updates of any additional setup commits.
 	before []string
-	// request must have the same structure for each object, also for one without metadata.
+	// request must return the same structure for every object, including one without metadata.
 	request func(o *object) rest.Request
-	// check states the expectations after a successful request, which may be a variant. Optional.
+	// check, if set, verifies the effect of a successful request, which may be a variant.
 	check func(r *caseRun, o *object, q rest.Request, got rest.Response)
 }
 
-// variantCases returns the cases for the variants that a spec gives for the samples. Each member that can be omitted
-// has a case, and the other variants of a sample share one. A further case sends the unchanged sample.
+// variantCases derives cases from the samples and the given OpenAPI document. Each field that can
+// be omitted gets its own case, a sample's remaining variants share one, and one more case sends
+// the unmodified sample.
 func variantCases(document []byte) (cases []definition) {
 	declared, err := variant.Load(document)
 	if err != nil {
@@ -79,7 +82,8 @@ func variantCases(document []byte) (cases []definition) {
 		}
 		if len(cases) > earlier {
 			cases = append(cases, newCase(control, should, "", "a request with its optional fields set succeeds", func(r *caseRun) {
-				// Variants that work, or whose control works, need no further proof.
+				// If a variant or its control has already succeeded, there is no need to send the
+				// sample again.
 				if log, hasRun := r.log.read(control); log.controls != nil {
 					r.reportControls(log.controls)
 				} else if !hasRun {
@@ -97,7 +101,8 @@ func fieldNames(variants []variant.Variant) string {
 	return strings.Join(slices.Compact(slices.Sorted(slices.Values(names))), ", ")
 }
 
-// placeholder returns an object for which the request of the sample has its final structure.
+// placeholder returns a dummy object with enough metadata to give the sample's request its real
+// structure.
 func (s sample) placeholder() *object {
 	staged := `{"format-version":%d,"last-column-id":3,"schemas":[{"type":"struct","schema-id":0,"fields":[` + columns + `]}]}`
 	return &object{kind: s.kind, namespace: "n", name: "n", metadata: rest.AsObject(parse(fmt.Sprintf(staged, cmp.Or(s.format, defaultFormat))))}
@@ -122,8 +127,8 @@ func (s sample) test(r *caseRun, controlCase string, variants []variant.Variant)
 	})
 }
 
-// nameGenerator returns a function that gives unused names in one new namespace. The name tells the reader of a report
-// whether the object is for a variant, or for the unchanged sample.
+// nameGenerator returns a function that generates unused names in one new namespace. The name shows
+// readers of the report whether an object was for a variant or for the unmodified sample.
 func (r *caseRun) nameGenerator(k rest.Kind) func(isVariant bool) *object {
 	first, n := r.newName(k), 0
 	return func(isVariant bool) *object {
@@ -138,7 +143,7 @@ func (r *caseRun) nameGenerator(k rest.Kind) func(isVariant bool) *object {
 func (s sample) send(r *caseRun, o *object, changes []variant.Variant) {
 	feature := s.feature
 	if len(changes) > 0 {
-		feature = "" // testGroups tries the sample before it counts a refusal
+		feature = "" // testGroups runs the control before it counts a rejection
 	}
 	if s.setUp != nil {
 		s.setUp(r, o)
