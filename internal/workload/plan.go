@@ -1,5 +1,6 @@
-// Package workload generates the mutations of concurrent clients of a catalog. The chaos test of the catalog server
-// checks their effects in the database, and conform cluster through the API.
+// Package workload generates mutations for concurrent catalog clients. A [Plan] produces each
+// client's steps, and [Requests] turns them into HTTP requests. The catalog server's chaos test
+// verifies their effects in the database, and "conform cluster" verifies them through the API.
 package workload
 
 import (
@@ -9,21 +10,21 @@ import (
 	"strings"
 )
 
-// Step is one mutation of a client's plan.
+// Step is one mutation in a client's plan.
 type Step struct {
 	Client, Number int
 	Operation      string
-	// Object is a namespace or namespace.name. To is its new name.
+	// Object is a namespace or namespace.name. To is its new name in a rename.
 	Object, To string
-	// Tables are the shared tables of a transaction.
+	// Tables lists the shared tables that a transaction commits to.
 	Tables []string
-	// Staged is true if the step commits a staged creation of a table.
+	// Staged is true if the step commits a staged table creation.
 	Staged bool
-	// Blind is true for a commit without a requirement to a shared table. Only its key prevents a
-	// second commit.
+	// Blind is true for a commit to a shared table with no requirements. Only its idempotency key
+	// keeps it from being applied twice.
 	Blind bool
-	// Certain is true if no other client uses the object. The server can then refuse the step only
-	// after a step whose outcome is unknown.
+	// Certain is true if no other client uses the object. The server may then reject the step only
+	// after an earlier step had an unknown outcome.
 	Certain bool
 }
 
@@ -42,11 +43,10 @@ const (
 	SharedTables = 10
 )
 
-// SharedTable returns the name of a table to which all clients commit.
+// SharedTable returns the name of the ith table that all clients commit to.
 func SharedTable(i int) string { return fmt.Sprintf("%s.shared_%d", Common, i) }
 
-// Plan generates the steps of a client from the seed. The results of the steps do not change
-// the plan.
+// Plan generates a client's steps from a seed. The outcomes of the steps don't affect the plan.
 type Plan struct {
 	client     int
 	number     int
@@ -61,7 +61,7 @@ func NewPlan(seed uint64, client int) *Plan {
 	return &Plan{client: client, random: rand.New(rand.NewPCG(seed, uint64(client)))}
 }
 
-// maxObjects is the number of namespaces, tables and views that a client keeps.
+// maxObjects is the maximum number of namespaces, of tables and of views that a client keeps.
 const maxObjects = 4
 
 // Next returns the next step.
@@ -100,7 +100,7 @@ func (p *Plan) planNamespace(s *Step) {
 	case choice == 1:
 		s.Operation, s.Object = "dropNamespace", pick(p.random, p.namespaces)
 		if p.containsObjects(s.Object) {
-			s.Certain = false // refused as not empty
+			s.Certain = false // will be rejected as not empty
 			return
 		}
 		p.namespaces = without(p.namespaces, s.Object)
@@ -126,7 +126,7 @@ func (p *Plan) planView(s *Step) {
 	p.planTableOrView(s, &p.views, "view", "createView", "replaceView", "renameView", "dropView")
 }
 
-// planTableOrView plans a mutation of a table or view of the client.
+// planTableOrView plans a mutation of one of the client's own tables or views.
 func (p *Plan) planTableOrView(s *Step, entries *[]string, kind, create, change, rename, drop string) {
 	switch choice := p.random.IntN(10); {
 	case len(*entries) == 0 || choice < 3 && len(*entries) < maxObjects:
@@ -143,12 +143,13 @@ func (p *Plan) planTableOrView(s *Step, entries *[]string, kind, create, change,
 	}
 }
 
-// anyNamespace returns a namespace of the client or the shared namespace.
+// anyNamespace returns one of the client's namespaces or the shared one.
 func (p *Plan) anyNamespace() string {
 	return pick(p.random, append([]string{Common}, p.namespaces...))
 }
 
-// competeForName creates an object that other clients also create, or drops an unknown table.
+// competeForName plans to create an object that other clients also create, or to drop a nonexistent
+// table.
 func (p *Plan) competeForName(s *Step) {
 	s.Certain = false
 	switch p.random.IntN(3) {

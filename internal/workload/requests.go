@@ -12,30 +12,30 @@ import (
 	"github.com/google/uuid"
 )
 
-// Request is the HTTP request of a mutation.
+// Request is the HTTP request for a mutation.
 type Request struct {
 	Method, Path, Body string
 }
 
-// MarkProperty is the property with the mark of the last mutation.
+// MarkProperty is the property that identifies the last mutation applied to an object.
 const MarkProperty = "chaos.mark"
 
 // Schema is the schema of all tables and views.
 const Schema = `{"type":"struct","schema-id":0,"fields":[{"id":1,"name":"id","type":"long","required":true}]}`
 
-// Split splits the name of a table or view at the dot. The name of a namespace has no dot.
+// Split splits a table or view name into its namespace and name. Namespace names contain no dots.
 func Split(object string) (namespace, name string) {
 	namespace, name, _ = strings.Cut(object, ".")
 	return namespace, name
 }
 
-// Requests builds the requests of steps.
+// Requests builds the HTTP requests for steps.
 type Requests struct {
-	// Prefix begins the name of each namespace. A dot in it separates levels. Optional.
+	// Prefix is an optional prefix for every namespace name. Dots in it separate levels.
 	Prefix string
-	// Warehouse is the location below which staged tables are created.
+	// Warehouse is the location under which staged tables are created.
 	Warehouse string
-	// Skew is added to the time of snapshots, which must not be ahead of the clock of any node.
+	// Skew is added to snapshot timestamps, which must not be ahead of any node's clock.
 	Skew time.Duration
 }
 
@@ -58,7 +58,7 @@ func (b Requests) ViewPath(object string) string {
 
 // levels returns a namespace as JSON.
 func (b Requests) levels(namespace string) []byte {
-	text, _ := json.Marshal(strings.Split(b.Prefix+namespace, ".")) // it never fails for strings
+	text, _ := json.Marshal(strings.Split(b.Prefix+namespace, ".")) // can't fail for strings
 	return text
 }
 
@@ -76,7 +76,7 @@ const stagedCreation = `{"requirements":[{"type":"assert-create"}],"updates":[
 	{"action":"add-sort-order","sort-order":{"order-id":0,"fields":[]}},{"action":"set-default-sort-order","sort-order-id":-1},
 	{"action":"set-location","location":%q},{"action":"set-properties","updates":%s}]}`
 
-// Of returns the request of a step with one object. The request does not depend on the state of a table.
+// Of returns the request for a single-object step that doesn't depend on a table's current state.
 func (b Requests) Of(s Step, mark string) Request {
 	namespace, name := Split(s.Object)
 	properties := fmt.Sprintf(`{%q:%q}`, MarkProperty, mark)
@@ -128,7 +128,7 @@ func viewVersion(id int, mark string) string {
 		`"representations":[{"type":"sql","sql":"select '%s'","dialect":"spark"}]}`, id, time.Now().UnixMilli(), Common, mark)
 }
 
-// TableState has the fields of the table metadata that a commit needs.
+// TableState holds the table metadata fields that are needed to build a commit.
 type TableState struct {
 	UUID      string     `json:"table-uuid"`
 	Location  string     `json:"location"`
@@ -143,13 +143,14 @@ type Snapshot struct {
 	Parent *int64 `json:"parent-snapshot-id"`
 }
 
-// keptSnapshots is the number of snapshots after which a commit removes old snapshots.
+// keptSnapshots is the snapshot count at which a commit also expires the old snapshots.
 const keptSnapshots = 8
 
 // NoSnapshot is the current snapshot ID of a table without snapshots.
 const NoSnapshot = -1
 
-// CurrentID returns the current snapshot ID. Files without a snapshot have null or -1.
+// CurrentID returns the current snapshot ID, or NoSnapshot if there is none, which metadata
+// represents as null or -1.
 func (m *TableState) CurrentID() int64 {
 	if m.Current == nil {
 		return NoSnapshot
@@ -170,8 +171,8 @@ func (m *TableState) expired() (old []int64) {
 	return old
 }
 
-// Append returns the body of a commit that appends a snapshot to a table in the state m. The server
-// must refuse the commit if the table has changed.
+// Append returns the body of a commit that appends a snapshot to a table whose state is m. The
+// server must reject it if the table's UUID or main branch has since changed.
 func (b Requests) Append(object string, m *TableState, mark string) string {
 	current, parent := "null", ""
 	if base := m.CurrentID(); base != NoSnapshot {
@@ -198,7 +199,8 @@ func (b Requests) Append(object string, m *TableState, mark string) string {
 		b.identifier(object), m.UUID, current, strings.Join(updates, ","))
 }
 
-// SnapshotID returns the same ID for the same mark, because a retry must have an equal body.
+// SnapshotID derives a snapshot ID from a mark. It is deterministic because a retry must have the
+// same body.
 func SnapshotID(mark string) int64 {
 	h := fnv.New64a()
 	_, _ = h.Write([]byte(mark)) // it never fails

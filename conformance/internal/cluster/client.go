@@ -18,23 +18,26 @@ import (
 )
 
 const (
-	// disconnectEvery is the inverse of the share of first attempts whose response the client does not wait for.
+	// disconnectEvery makes a client disconnect early from the first attempt of every nth step, if
+	// the request has a key.
 	disconnectEvery = 5
-	// lateRetryDelay is the number of steps after which a client sends a request again, as a slow network would.
+	// lateRetryDelay is how many mutations later a client resends a request, simulating a duplicate
+	// delayed by the network.
 	lateRetryDelay = 4
-	// maxServerErrors is the number of attempts with a 500 after which the outcome stays unknown.
+	// maxServerErrors is how many server errors a client accepts before it leaves the outcome
+	// unknown.
 	maxServerErrors = 3
 )
 
-// mutation is the request of a step, and its effects if it is applied.
+// mutation is a step's request, along with the effects that it has if applied.
 type mutation struct {
 	request rest.Request
 	effects []effect
-	keys    []string // nil, or its key
+	keys    []string // the idempotency key, or nil
 	sent    time.Time
 }
 
-// newMutation returns the mutation of a step that does not depend on the state of a table.
+// newMutation builds the mutation for a step that doesn't depend on a table's current state.
 func (r *run) newMutation(s workload.Step, mark string) *mutation {
 	path := r.requests.TablePath
 	if strings.HasSuffix(s.Operation, "View") {
@@ -58,11 +61,11 @@ func (r *run) newMutation(s workload.Step, mark string) *mutation {
 	return &mutation{request: convert(r.requests.Of(s, mark)), effects: effects}
 }
 
-// client sends one request at a time, each to the next node.
+// client sends one request at a time, round-robin across the nodes.
 type client struct {
 	*run
 	turn   int
-	recent []*mutation // acknowledged, with a key
+	recent []*mutation // acknowledged, awaiting a late retry
 }
 
 func (c *client) nextNode() *rest.Client {
@@ -81,7 +84,8 @@ func (c *client) work(active context.Context, plan *workload.Plan) {
 			_ = wait.For(active, rest.MinPause) // a node is down
 			continue
 		}
-		if c.useKeys && s.Operation != "createView" { // the spec declares no key there
+		// The spec doesn't declare the Idempotency-Key header for createView.
+		if c.useKeys && s.Operation != "createView" {
 			m.keys = []string{uuid.Must(uuid.NewV7()).String()}
 		}
 		if c.send(m, s.Number%disconnectEvery == 0) {
@@ -91,7 +95,7 @@ func (c *client) work(active context.Context, plan *workload.Plan) {
 	}
 }
 
-// build returns the mutation of a step, or nil if it cannot read a table.
+// build returns the mutation for a step, or nil if it can't load a table that the step needs.
 func (c *client) build(s workload.Step, mark string) *mutation {
 	tables := s.Tables
 	if s.Operation == "updateTable" && !s.Certain && !s.Blind {
@@ -124,8 +128,9 @@ func (c *client) attempt(m *mutation, o rest.SendOptions) rest.Call {
 	return rest.Call{Request: m.request, Options: o, Response: c.session.SendOnce(m.request, o)}
 }
 
-// send sends a mutation until it has a final response, and adds it to the history. Without a key, it retries only
-// attempts that were certainly not applied. It returns false if the server lacks the operation.
+// send retries a mutation until it gets a final response or gives up, and records it in the
+// history. Without a key, it retries only attempts that definitely weren't applied. It returns
+// false if the server doesn't support the operation.
 func (c *client) send(m *mutation, disconnect bool) bool {
 	var calls []rest.Call
 	start, mayBeApplied, serverErrors := c.history.now(), false, 0
@@ -168,7 +173,8 @@ func (c *client) readObjects(m *mutation) {
 	}
 }
 
-// sendLateRetry repeats an acknowledged mutation. If the server applies it again, a read finds its old mark.
+// sendLateRetry resends an acknowledged mutation. If the server applies it again, a subsequent read
+// will see its stale mark.
 func (c *client) sendLateRetry() {
 	if len(c.recent) <= lateRetryDelay {
 		return

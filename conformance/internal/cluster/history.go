@@ -19,13 +19,15 @@ import (
 )
 
 const (
-	checkTimeout = 30 * time.Second // for one object
+	checkTimeout = 30 * time.Second // per object
 	shownEvents  = 12
-	// anyMark matches each mark: that of a renamed object, or of a namespace without properties.
+	// anyMark is a wildcard for when the mark is unknown: after a rename, or for a namespace on a
+	// server that doesn't store properties.
 	anyMark = "*"
 )
 
-// state is the state of a namespace, table or view. Each mutation writes its own mark.
+// state is the state of a namespace, table or view. Every mutation writes a unique mark, so a read
+// shows which one it observed.
 type state struct {
 	exists   bool
 	mark     string
@@ -35,7 +37,7 @@ type state struct {
 type kind int
 
 const (
-	opNone kind = iota // a refused request or a late retry, which only the report needs
+	opNone kind = iota // a rejected request or a late retry, kept only for the report
 	opRead
 	opCreate
 	opMark
@@ -43,11 +45,12 @@ const (
 	opDrop
 )
 
-// effect is the meaning of a request for one object.
+// effect is what a request does to one object.
 type effect struct {
 	path string
 	kind kind
-	// state is the state that the request reads or writes, and base the snapshot that an append requires.
+	// state is the state that the request reads or writes. base is the snapshot that an append
+	// requires to be current.
 	state state
 	base  int64
 }
@@ -60,7 +63,7 @@ func withoutChange(effects []effect) []effect {
 	return effects
 }
 
-// apply returns whether the effect is possible in a state, and the state after it.
+// apply reports whether the effect is possible in state s, and returns the resulting state.
 func (e effect) apply(s state) (bool, state) {
 	switch e.kind {
 	case opRead:
@@ -73,13 +76,14 @@ func (e effect) apply(s state) (bool, state) {
 	case opAppend:
 		return s.exists && s.snapshot == e.base, e.state
 	case opDrop:
-		return true, state{} // the success of a needless drop harms nobody
+		return true, state{} // a redundant drop that succeeds is harmless
 	default:
 		return true, s
 	}
 }
 
-// event is an effect between two times. If its outcome is unknown, it can happen at any later time or never.
+// event is an effect that happened at some point between start and end. If its outcome is unknown,
+// end is never: it may happen at any later time, or not at all.
 type event struct {
 	effect
 	start, end int64
@@ -100,7 +104,7 @@ var model = porcupine.Model{
 	},
 }
 
-// history contains the events of each object, by its path.
+// history records the events of each object, keyed by path.
 type history struct {
 	started time.Time
 	mu      sync.Mutex
@@ -109,7 +113,7 @@ type history struct {
 
 func (h *history) now() int64 { return int64(time.Since(h.started)) }
 
-// add adds the effects of a request that has just ended.
+// add records the effects of a request that has just finished.
 func (h *history) add(effects []effect, start int64, isKnown bool, calls ...rest.Call) {
 	end := int64(never)
 	if isKnown {
@@ -118,7 +122,7 @@ func (h *history) add(effects []effect, start int64, isKnown bool, calls ...rest
 	for i, c := range calls {
 		calls[i].Options.Note = strings.TrimSpace(c.Options.Note + " on " + c.Options.Via.URL)
 		if c.Response.OK() {
-			calls[i].Response = rest.Response{Status: c.Response.Status} // a long run has many responses
+			calls[i].Response = rest.Response{Status: c.Response.Status} // drop the body to save memory
 		}
 	}
 	h.mu.Lock()
@@ -128,7 +132,8 @@ func (h *history) add(effects []effect, start int64, isKnown bool, calls ...rest
 	}
 }
 
-// check returns a failure and its last requests if no order of the events of an object explains all responses.
+// check verifies that each object's history is linearizable. If one is not, it returns a failure
+// and the requests that led up to it.
 func (h *history) check(ctx context.Context) (calls []rest.Call, err error) {
 	for _, path := range slices.Sorted(maps.Keys(h.events)) {
 		if ctx.Err() != nil {
@@ -145,7 +150,7 @@ func (h *history) check(ctx context.Context) (calls []rest.Call, err error) {
 	return nil, err
 }
 
-// checkUntil checks the history as it was at a time.
+// checkUntil checks the history as it stood at the given time.
 func checkUntil(events []event, now int64) porcupine.CheckResult {
 	seen := map[string]bool{}
 	for _, e := range events {
@@ -156,7 +161,8 @@ func checkUntil(events []event, now int64) porcupine.CheckResult {
 		if e.end > now {
 			e.end = never
 		}
-		// Each open event can double the search. It is needless if it cannot explain any response.
+		// Each pending event can double the search space, so skip those that can't explain any
+		// response.
 		irrelevant := e.kind == opNone || e.end == never && (e.kind == opRead || e.kind == opMark && !seen[e.state.mark])
 		if e.start <= now && !irrelevant {
 			operations = append(operations, porcupine.Operation{Input: e, Call: e.start, Return: e.end})
@@ -165,7 +171,7 @@ func checkUntil(events []event, now int64) porcupine.CheckResult {
 	return porcupine.CheckOperationsTimeout(model, operations, checkTimeout)
 }
 
-// explain finds the first response that makes a history impossible.
+// explain finds and describes the first response that makes the history non-linearizable.
 func explain(events []event) (calls []rest.Call, err error) {
 	slices.SortStableFunc(events, func(a, b event) int { return cmp.Compare(a.end, b.end) })
 	i := sort.Search(len(events)-1, func(i int) bool { return checkUntil(events, events[i].end) == porcupine.Illegal })

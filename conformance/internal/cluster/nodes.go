@@ -9,11 +9,12 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// SetNodes sets the nodes of a run, so that their order does not change its result. It returns the node for
-// requests that any node may get.
+// SetNodes sets the nodes for a run, sorting them so that their order doesn't affect the result. It
+// returns the node to use for requests that may go to any node.
 //
-// A client can read the configuration of one node and send its requests to another. So all nodes must honor
-// keys if one of them advertises keys. An operation is tested if all nodes advertise it.
+// A client can read its configuration from one node and send requests to another, so all nodes must
+// honor idempotency keys if any of them advertises support. An operation is tested only if every
+// node advertises it.
 func (c *Suite) SetNodes(nodes []*rest.Client) *rest.Client {
 	c.given = nodes
 	c.nodes = slices.SortedFunc(slices.Values(nodes), func(a, b *rest.Client) int { return cmp.Compare(a.CatalogURL, b.CatalogURL) })

@@ -20,25 +20,25 @@ import (
 )
 
 const (
-	// restartPause is the time for which all nodes are up between two restarts.
+	// restartPause is how long all nodes stay up between restarts.
 	restartPause = 500 * time.Millisecond
-	// minSteps is the number of steps that each client completes, however slow the server is.
+	// minSteps is the minimum number of steps that each client runs, however slow the server is.
 	minSteps = 10
 )
 
-// run is a run of concurrent clients.
+// run holds the state shared by the concurrent clients of the history case.
 type run struct {
 	*Suite
 	session  *runner.Session
 	requests workload.Requests
 	history  history
 	useKeys  bool
-	// marksNamespaces is true if the server stores the properties of namespaces.
+	// marksNamespaces is true if the server stores namespace properties.
 	marksNamespaces bool
-	// isRestarting is true while the clients run, if nodes are restarted meanwhile.
+	// isRestarting is true while the clients are running against nodes that are being restarted.
 	isRestarting bool
 
-	namespaces            sync.Map // that CleanUp knows
+	namespaces            sync.Map // already tracked for cleanup
 	acknowledged, unknown atomic.Int64
 }
 
@@ -80,7 +80,7 @@ func (r *run) createSharedObjects() error {
 		m, start := r.newMutation(s, mark), r.history.now()
 		got := r.session.SendOrSetError(m.request)
 		if s.Operation == "createNamespace" && runner.NewResult("", r.session.Err).Status == runner.Skipped {
-			// The server has no properties of namespaces, but the tables need none.
+			// The server doesn't support namespace properties, but the tables don't need them.
 			r.session.Err, m.request = nil, rest.CreateNamespaceRequest(r.requests.Prefix+s.Object, nil)
 			got = r.session.SendOrSetError(m.request)
 		}
@@ -91,7 +91,7 @@ func (r *run) createSharedObjects() error {
 	return r.session.Err
 }
 
-// runClients runs the clients, and restarts one node after the other meanwhile.
+// runClients runs the clients while restarting the nodes one after another, if Restart is set.
 func (r *run) runClients() error {
 	ctx := r.session.Ctx
 	active, stop := context.WithCancel(ctx)
@@ -112,7 +112,8 @@ func (r *run) runClients() error {
 	return nil
 }
 
-// readAll reads each object on each node, because a restart can lose a change that an earlier read has seen.
+// readAll reads every object from every node, because a restart can lose a change that an earlier
+// read saw.
 func (r *run) readAll() error {
 	paths := slices.Sorted(maps.Keys(r.history.events))
 	problems := make([]error, len(r.nodes))
@@ -131,7 +132,7 @@ func (r *run) readAll() error {
 	return cmp.Or(problems...)
 }
 
-// read loads an object, and adds its state to the history if the response shows it.
+// read loads an object and, if the response reveals its state, records that in the history.
 func (r *run) read(send func(rest.Request, rest.SendOptions) rest.Response, node *rest.Client, path string) rest.Response {
 	call, start := rest.Call{Request: convert(workload.Request{Method: http.MethodGet, Path: path}), Options: rest.SendOptions{Via: node}}, r.history.now()
 	got := send(call.Request, call.Options)
@@ -160,7 +161,7 @@ func (r *run) read(send func(rest.Request, rest.SendOptions) rest.Response, node
 	return got
 }
 
-// mayBeFromGateway reports whether a response may be a 404 that a gateway sends while its node is down.
+// mayBeFromGateway reports whether got could be a 404 that a gateway sent while its node was down.
 // Such a response does not prove that the object is missing.
 func (r *run) mayBeFromGateway(got rest.Response) bool {
 	return r.isRestarting && got.Status == http.StatusNotFound && cmp.Or(got.Field("error", "type"), got.Field("type")) == ""

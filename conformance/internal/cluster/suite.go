@@ -1,4 +1,6 @@
-// Package cluster contains the cases for several nodes of one catalog, and for restarts.
+// Package cluster contains the conformance cases for multi-node catalogs and for restarts. The
+// cases are listed in suite.go. The history case runs concurrent clients (run.go and client.go) and
+// checks that their requests are linearizable (history.go).
 package cluster
 
 import (
@@ -13,11 +15,12 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/sequence"
 )
 
-// Suite contains the nodes of one run. conformance.Cluster describes the fields. Its cases must not run in parallel.
+// Suite runs the cluster cases against a set of nodes. See conformance.Cluster for the meaning of
+// its fields. The cases must not run in parallel.
 type Suite struct {
 	Restart                  func(ctx context.Context, node int) error
 	RestartTimeout, Duration time.Duration
-	// Restarts counts the completed restarts that were visible from outside.
+	// Restarts counts the completed restarts during which the node was seen to be down.
 	Restarts int
 
 	nodes []*rest.Client // sorted by URL
@@ -54,7 +57,8 @@ func (c *Suite) Cases() (cases []runner.Case) {
 
 const oneNode = "needs the URLs of at least two nodes"
 
-// testReads rotates the nodes, so that each node writes and reads each kind of sequence. It reports the worst result.
+// testReads rotates the nodes so that each one writes and reads every kind of sequence, and returns
+// the worst result.
 func (c *Suite) testReads(s *runner.Session) (worst error) {
 	if len(c.nodes) == 1 {
 		return runner.SkipForOptions(oneNode)
@@ -96,10 +100,11 @@ func (c *Suite) testRestart(s *runner.Session) error {
 	return err
 }
 
-// node returns the nodes in turn for growing numbers.
+// node returns the ith node, wrapping around.
 func (c *Suite) node(i int) *rest.Client { return c.nodes[i%len(c.nodes)] }
 
-// restart restarts a node and waits until it responds. It completes after an interrupt, so that no node stays down.
+// restart restarts a node and waits until it responds. Once started, it ignores cancellation, so
+// that no node is left down.
 func (c *Suite) restart(ctx context.Context, node int) error {
 	if err := ctx.Err(); err != nil {
 		return err

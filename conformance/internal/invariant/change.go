@@ -27,8 +27,8 @@ func (s *step) sent(actions ...string) []object {
 	return slices.DeleteFunc(slices.Clone(s.updates), func(update object) bool { return !slices.Contains(actions, update.text("action")) })
 }
 
-// mentions reports whether an update with one of the actions has the value in a member: as the member itself, as an element
-// of it, as a key of it, or as its snapshot-id.
+// mentions reports whether an update with one of the actions refers to value in any of its fields:
+// directly, as a list element, as a map key, or as a nested snapshot-id.
 func (s *step) mentions(value string, actions ...string) bool {
 	for _, update := range s.sent(actions...) {
 		for _, field := range update {
@@ -42,10 +42,10 @@ func (s *step) mentions(value string, actions ...string) bool {
 	return false
 }
 
-// isNew reports whether the step has added the item with an ID.
+// isNew reports whether the item with the given ID didn't exist before the step.
 func (s *step) isNew(c collection, id string) bool { return s.before.find(c, id) == nil }
 
-// checkUnchanged reports a member that has changed, although no update has one of the actions.
+// checkUnchanged reports a field that changed even though the commit had none of the actions.
 func (f *findings) checkUnchanged(s *step, level runner.Level, source, field string, actions ...string) {
 	if was, is := s.before.text(field), s.after.text(field); was != "" && was != is && len(s.sent(actions...)) == 0 {
 		f.addRulef(level, source, field, "has-changed-from",
@@ -53,10 +53,11 @@ func (f *findings) checkUnchanged(s *step, level runner.Level, source, field str
 	}
 }
 
-// checkItems checks that an ID keeps its meaning, and that only an update adds an item.
+// checkItems checks that existing items keep their content, and that items are added only by an
+// update.
 func (f *findings) checkItems(s *step, level runner.Level, c collection) {
 	if !s.before.has(c.field) {
-		return // format 1 may omit the list
+		return // v1 may omit the list
 	}
 	for i, item := range s.after.list(c.field) {
 		id := item.text(c.id)
@@ -70,7 +71,7 @@ func (f *findings) checkItems(s *step, level runner.Level, c collection) {
 		}
 		var defaults []string
 		if old.number("sequence-number") == 0 && item.number("sequence-number") == 0 {
-			defaults = []string{"sequence-number"} // an upgrade may write the default of format 1
+			defaults = []string{"sequence-number"} // an upgrade may write out the v1 default
 		}
 		if difference := rest.JSONDifference("", old.without(defaults...), item.without(defaults...)); difference != "" && !s.mentions(id, c.remove) {
 			f.addRulef(level, c.source, at(c.field, i), "keeps-the-but",
@@ -79,7 +80,8 @@ func (f *findings) checkItems(s *step, level runner.Level, c collection) {
 	}
 }
 
-// checkProperties reports a property that the step has removed without an update. The value of a server's own property may change.
+// checkProperties reports properties that disappeared without an update. Values aren't compared,
+// because a server may change its own properties.
 func (f *findings) checkProperties(s *step, source string) {
 	for _, key := range slices.Sorted(maps.Keys(s.before.child("properties"))) {
 		if !s.after.child("properties").has(key) && !s.mentions(key, "remove-properties") {
@@ -89,8 +91,9 @@ func (f *findings) checkProperties(s *step, source string) {
 	}
 }
 
-// hasChanged reports whether the updates of the step have changed the object. A server may compute some members for each
-// response, so only the IDs and the properties that the updates name count.
+// hasChanged reports whether the step's updates changed the object. A server may compute some
+// fields per response, so it compares only IDs, refs and the like, and the properties that the
+// updates mention.
 func (s *step) hasChanged() bool {
 	if len(s.updates) == 0 {
 		return false
@@ -114,7 +117,8 @@ func (s *step) hasChanged() bool {
 	return !equal(s.before.child("refs").without(), s.after.child("refs").without())
 }
 
-// checkNewFile checks that a change has its own file. Clients notice a change by the location of the file.
+// checkNewFile checks that a change produced a new metadata file, since clients detect changes by
+// the file's location.
 func (f *findings) checkNewFile(s *step, source string) {
 	if s.after.file != "" && s.after.file == s.before.file && s.hasChanged() {
 		f.addRulef(runner.Should, source, "/metadata-location", "is-the-same",
@@ -122,7 +126,8 @@ func (f *findings) checkNewFile(s *step, source string) {
 	}
 }
 
-// afterLastRemoved returns the entries of a log that follow its last entry for an item that the document lacks.
+// afterLastRemoved returns the log entries that follow the last entry for an item that is no longer
+// in d.
 func afterLastRemoved(log []object, d *Document, c collection) []object {
 	for i, entry := range slices.Backward(log) {
 		if d.find(c, entry.text(c.id)) == nil {
@@ -138,7 +143,8 @@ func hasEntry(log []object, entry object) bool {
 	return slices.ContainsFunc(log, func(other object) bool { return isSameEntry(entry, other) })
 }
 
-// splitLog returns the number of the old log's last entries with which the new log begins, and the entries that follow them.
+// splitLog finds the longest suffix of old that is a prefix of log. It returns the length of that
+// overlap and the entries after it.
 func splitLog(old, log []object) (kept int, added []object) {
 	kept = min(len(old), len(log))
 	for !slices.EqualFunc(old[len(old)-kept:], log[:kept], isSameEntry) {

@@ -17,7 +17,8 @@ type Document struct {
 	object
 }
 
-// Parse reads a response with the members "metadata" and "metadata-location". It returns nil for other responses.
+// Parse parses a response with "metadata" and "metadata-location" fields. It returns nil if the
+// response has no metadata.
 func Parse(response []byte) *Document {
 	body := asObject(rest.DecodeJSON(response))
 	if body.child("metadata") == nil {
@@ -30,7 +31,7 @@ func (d *Document) isView() bool { return d.has("view-uuid") || d.has("versions"
 
 func (d *Document) format() int64 { return d.number("format-version") }
 
-// currentSnapshot returns the ID of the current snapshot, or "". Java writes -1 for a table without one.
+// currentSnapshot returns the current snapshot ID, or "" if there is none, which Java writes as -1.
 func (d *Document) currentSnapshot() string {
 	if id := d.text("current-snapshot-id"); id != "-1" {
 		return id
@@ -38,14 +39,14 @@ func (d *Document) currentSnapshot() string {
 	return ""
 }
 
-// limit returns the value of a property that limits a history, or 0.
+// limit returns the value of a history-limit property, or 0 if it is unset or invalid.
 func (d *Document) limit(property string) int {
 	n, _ := strconv.Atoi(d.child("properties").text(property))
 	return max(0, n)
 }
 
-// object is a JSON object from a server that may be faulty. A null member counts as missing, and a member of a wrong
-// type as empty. The suite's check of the OpenAPI schemas reports wrong types.
+// object is a JSON object from a possibly buggy server. Null fields are treated as missing, and
+// fields of the wrong type as empty; the suite's OpenAPI schema check reports those.
 type object map[string]any
 
 func asObject(value any) object { return rest.AsObject(value) }
@@ -79,7 +80,8 @@ func (o object) list(field string) (objects []object) {
 	return objects
 }
 
-// without returns the JSON object without some members, in the form that rest.JSONDifference compares.
+// without returns a copy of o without the given fields or any empty lists, for use with
+// rest.JSONDifference.
 func (o object) without(fields ...string) map[string]any {
 	kept := map[string]any{}
 	for name, value := range o {
@@ -115,7 +117,7 @@ var (
 	}
 )
 
-// find returns the item with an ID, or nil.
+// find returns the item with the given ID, or nil.
 func (d *Document) find(c collection, id string) object {
 	for _, item := range rest.AsList(d.object[c.field]) {
 		if asObject(item).text(c.id) == id {
@@ -127,7 +129,8 @@ func (d *Document) find(c collection, id string) object {
 
 func at(field string, index int) string { return fmt.Sprint(field, "/", index) }
 
-// require reports the members that an object lacks. The path is empty or ends with a slash.
+// require reports each of the space-separated fields that is missing from o. path must be empty or
+// end with a slash.
 func (f *findings) require(level runner.Level, source, path string, o object, fields string) {
 	for field := range strings.FieldsSeq(fields) {
 		if !o.has(field) {
@@ -146,14 +149,15 @@ func (f *findings) checkUniqueIDs(level runner.Level, d *Document, c collection)
 	}
 }
 
-// checkExists reports an ID that no item of a collection has.
+// checkExists reports an ID that doesn't refer to any item in the collection.
 func (f *findings) checkExists(source, path, id string, d *Document, c collection) {
 	if id != "" && d.find(c, id) == nil {
 		f.addf(runner.Must, source, path, "was %s, but %s had no entry with that ID", id, c.field)
 	}
 }
 
-// columnIDs returns the IDs in a schema or type at any depth, including those of elements, keys and values.
+// columnIDs returns the IDs in a schema or type at any depth, including those of list elements and
+// map keys and values.
 func columnIDs(dataType object) (ids []int64) {
 	for _, field := range dataType.list("fields") {
 		ids = append(append(ids, field.number("id")), columnIDs(field.child("type"))...)
@@ -175,8 +179,9 @@ func (f *findings) checkUniqueColumns(d *Document) {
 	}
 }
 
-// checkEpochMillis reports a time of the server that cannot be in milliseconds since 1970. The limits, the years 2001 and
-// 2286, need no clock. The server may have copied a time that a client has chosen for an item.
+// checkEpochMillis reports a server timestamp that can't be in milliseconds since the epoch. It
+// uses fixed bounds (the years 2001 and 2286) so that it needs no clock. A timestamp that matches
+// one of the items is exempt, since the server may have copied it from the client.
 func (f *findings) checkEpochMillis(source, path string, time int64, items []object) {
 	if (time < 1e12 || time > 1e13) && !hasTime(items, time) {
 		f.addf(runner.Must, source, path, "was %d, which is not a plausible timestamp in epoch milliseconds", time)

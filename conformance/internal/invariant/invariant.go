@@ -1,10 +1,14 @@
-// Package invariant checks the metadata of tables and views against Iceberg's table spec and view spec.
+// Package invariant checks table and view metadata against the Iceberg table and view specs.
+// [Check] validates one document, and [CheckChange] and [CheckClock] validate the transition
+// between two.
 //
-// Its functions are pure: they read no clock and send no request. They share no code with our servers. A rule has the
-// level Quality if Iceberg's libraries follow it, but neither spec states or implies it.
+// The functions are pure: they don't read the clock or send requests. They share no code with our
+// servers. A rule has level Quality if the Iceberg libraries follow it but neither spec states or
+// implies it.
 //
-// The rules cover times, logs, the names of metadata files, IDs and the members of each format. A member that no update
-// names must stay as it is. A table may omit its two logs, or always leave them empty.
+// The rules cover timestamps, logs, metadata file names, IDs and the fields of each format version.
+// A field that no update touches must not change. A table may omit its snapshot and metadata logs,
+// or always leave them empty.
 package invariant
 
 import (
@@ -45,14 +49,16 @@ type Violation struct {
 	Pointer string
 	// Text continues a sentence that begins with the pointer.
 	Text string
-	// Case is the OPERATION/CASE that reports the violation. Symptom tells it from the other violations of that case.
+	// Case is the OPERATION/CASE that reports the violation. Symptom distinguishes it from that
+	// case's other violations.
 	Case, Symptom string
 }
 
-// CaseID is the ID of the cases that report violations. Each of the OwnCases adds "-MEMBER" to it.
+// CaseID is the ID of the cases that report violations. The cases in OwnCases append "-FIELD" to
+// it.
 const CaseID = "invariants"
 
-// OwnCases contains, for each operation, the members whose changes have a case of their own.
+// OwnCases lists, by operation, the fields whose changes are reported by a dedicated case.
 var OwnCases = map[string][]string{
 	"updateTable": {"metadata-log", "snapshot-log", "last-updated-ms", "metadata-location"},
 	"replaceView": {"version-log"},
@@ -60,8 +66,8 @@ var OwnCases = map[string][]string{
 
 func (v Violation) String() string { return fmt.Sprintf("%s %s (%s)", v.Pointer, v.Text, v.Source) }
 
-// Harm returns the consequence of the violation. The members that have their own cases are only bookkeeping, and so
-// is the optional schema ID of a snapshot.
+// Harm returns the impact of the violation. The fields in OwnCases and a snapshot's optional schema
+// ID are only bookkeeping, so they count as a wrong detail rather than wrong data.
 func (v Violation) Harm() runner.Harm {
 	isSchemaID := v.Symptom == runner.At+"/snapshots/0/schema-id"
 	if v.Level == runner.Quality || isSchemaID || slices.Contains(slices.Concat(OwnCases["updateTable"], OwnCases["replaceView"]), v.field()) {
@@ -70,7 +76,7 @@ func (v Violation) Harm() runner.Harm {
 	return runner.WrongData
 }
 
-// field returns the field of the metadata, or of the response, that breaks the rule.
+// field returns the top-level metadata or response field that violates the rule.
 func (v Violation) field() string {
 	field, _, _ := strings.Cut(strings.TrimPrefix(v.Pointer[1:], "metadata/"), "/")
 	return field
@@ -97,7 +103,9 @@ func (f *findings) addRulef(level runner.Level, source, path, id, format string,
 
 var indexes = regexp.MustCompile(`/\d+`)
 
-// assignCases returns the violations of a document, or of the change that has led to it, with the highest level first.
+// assignCases fills in the Case and Symptom of each violation, and returns the violations with the
+// highest level first. isChange says whether they came from the change that produced d or from d
+// itself.
 func (f *findings) assignCases(d *Document, isChange bool) []Violation {
 	for i := range *f {
 		v, load, commit := &(*f)[i], "loadTable", "updateTable"
@@ -120,8 +128,8 @@ func (f *findings) assignCases(d *Document, isChange bool) []Violation {
 	return *f
 }
 
-// Check returns the rules that one document breaks, with the highest level first. A table must have been loaded with all
-// of its snapshots. A nil document breaks no rule.
+// Check returns the violations in a single document, highest level first. A table must have been
+// loaded with all of its snapshots. A nil document has no violations.
 func Check(d *Document) []Violation {
 	var f findings
 	switch {
@@ -134,24 +142,28 @@ func Check(d *Document) []Violation {
 	return f.assignCases(d, false)
 }
 
-// Change is one step of a table or view. No other client may have changed the object between the two documents.
+// Change is one transition of a table or view. No other client may have modified the object between
+// the two documents.
 type Change struct {
 	Before, After *Document
-	// Request is the JSON of the one commit that the server has accepted, with its member "updates". It is nil if the
-	// object must be as before, such as after a refused commit.
+	// Request is the JSON body, including "updates", of the one commit that the server accepted. It
+	// is nil if the object should be unchanged, as after a rejected commit.
 	Request []byte
 }
 
-// CheckChange returns the rules that a step breaks, with the highest level first. It does not repeat Check, and it
-// does not check that each update has taken effect. A change with a nil document breaks no rule.
+// CheckChange returns the violations in a change, highest level first. It doesn't repeat the checks
+// of [Check], nor verify that each update took effect. A change with a nil document has no
+// violations.
 func CheckChange(c Change) []Violation {
 	return c.check((*findings).checkTableChange, (*findings).checkViewChange)
 }
 
-// CheckClock returns the times that a step has copied from older metadata, although they must be the time of the step.
+// CheckClock reports timestamps that should be the time of the change but were copied from older
+// metadata.
 //
-// A correct server can repeat a time if two commits fall into one tick of its clock. So the result counts only if the
-// caller has paused between the two documents, for longer than a tick and the skew between the server's nodes.
+// A correct server can repeat a timestamp if two commits fall within one tick of its clock. The
+// result is therefore meaningful only if the caller paused between the two documents for longer
+// than a tick plus the clock skew between the server's nodes.
 func CheckClock(c Change) []Violation {
 	return c.check((*findings).checkTableClock, (*findings).checkViewClock)
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 )
 
-// In the documents, @ stands for the first digits of a recent time.
+// In these documents, @ is a placeholder for the leading digits of a recent timestamp.
 const (
 	schema = `{"schema-id":0,"type":"struct","fields":[{"id":1,"name":"a","type":{"type":"list","element-id":2,"element":"int"}}]}`
 	field  = `{"field-id":1000,"source-id":1,"name":"p","transform":"identity"}`
@@ -54,7 +54,8 @@ const (
 	replaced = `"current-version-id":3,"versions":[` + v1 + `,` + v2 + `,` + v3 + `],` + viewLog + `,{"version-id":3,"timestamp-ms":@100030}]`
 )
 
-// fileName returns the usual name for a version of one digit, and any other text as it is.
+// fileName expands a single-digit version to a conventional metadata file name, and returns any
+// other text unchanged.
 func fileName(text string) string {
 	if len(text) == 1 {
 		return "l/v" + text + ".metadata.json"
@@ -62,7 +63,7 @@ func fileName(text string) string {
 	return text
 }
 
-// parse returns a document with the members. A later member replaces an earlier one with its name.
+// parse builds a document from JSON fields. Later fields override earlier ones with the same name.
 func parse(t *testing.T, file string, members ...string) *invariant.Document {
 	t.Helper()
 	text := fmt.Sprintf(`{"metadata-location":%q,"metadata":{%s}}`, fileName(file), strings.Trim(strings.Join(members, ","), ","))

@@ -38,20 +38,22 @@ func (f *findings) checkRequiredFields(d *Document) {
 		required += " next-row-id"
 	}
 	f.require(runner.Must, tableFields, "", d.object, required)
-	// An upgraded table keeps snapshots that lack the members of its new format.
+	// Snapshots from before an upgrade lack the newer format's fields, so require only the v1 ones.
 	for i, snapshot := range d.list(snapshots.field) {
 		f.require(runner.Must, snapshotFields, at(snapshots.field, i)+"/", snapshot, ofSnapshots)
 	}
 	if d.format() == 1 && d.has("last-sequence-number") {
 		level := runner.Should
 		if d.number("last-sequence-number") == 0 {
-			level = runner.Quality // the REST spec allows the member in a response, and readers assume this value
+			// The REST spec allows the field in a response, and 0 is what readers assume anyway.
+			level = runner.Quality
 		}
 		f.addf(level, formatChanges, "last-sequence-number", "was present, but should be omitted in v1")
 	}
 }
 
-// checkDeprecatedFields checks the copies of the current schema and spec, which readers of format 1 use.
+// checkDeprecatedFields checks the copies of the current schema and partition spec that v1 readers
+// use.
 func (f *findings) checkDeprecatedFields(d *Document) {
 	if d.format() != 1 {
 		for _, field := range []string{"schema", "partition-spec"} {
@@ -61,7 +63,7 @@ func (f *findings) checkDeprecatedFields(d *Document) {
 		}
 		return
 	}
-	// The table spec requires them in the file. The REST spec does not list them for a response.
+	// The table spec requires them in the file, but the REST spec doesn't list them for responses.
 	f.require(runner.Should, tableFields, "", d.object, "schema partition-spec")
 	if schema := d.find(schemas, d.text("current-schema-id")); schema != nil && d.has("schema") && !equal(schema["fields"], d.child("schema")["fields"]) {
 		f.addf(runner.Must, tableFields, "schema", "differed from the current schema")
@@ -71,7 +73,7 @@ func (f *findings) checkDeprecatedFields(d *Document) {
 	}
 }
 
-// areEquivalent reports whether the fields of two partition specs are equivalent. Their IDs do not matter.
+// areEquivalent reports whether two partition specs have equivalent fields, ignoring field IDs.
 func areEquivalent(a, b []object) bool { return slices.EqualFunc(a, b, isEquivalentField) }
 
 func isEquivalentField(a, b object) bool {
@@ -82,7 +84,7 @@ func sameSourceAndTransform(a, b object) bool {
 	return a.text("source-id") == b.text("source-id") && equal(a["source-ids"], b["source-ids"]) && a.text("transform") == b.text("transform")
 }
 
-// currentIDs contains the members that select an item of a collection.
+// currentIDs lists the fields that select the current item of a collection.
 var currentIDs = []struct {
 	idField string
 	collection
@@ -124,7 +126,8 @@ func (f *findings) checkLayouts(d *Document) {
 	}
 }
 
-// checkCounters checks that each counter covers the values in use. Otherwise the next writer would assign one again.
+// checkCounters checks that each counter is at least the highest value in use, so that the next
+// writer won't assign a duplicate.
 func (f *findings) checkCounters(d *Document) {
 	used := map[string][]int64{"last-column-id": columnIDs(d.child("schema"))}
 	for _, schema := range d.list(schemas.field) {

@@ -9,7 +9,7 @@ import (
 	"github.com/onceberg/onceberg/internal/jsonread"
 )
 
-// counters contains the members that never decrease, with the action that raises each.
+// counters lists the fields that never decrease, each with the action that increases it.
 var counters = [][2]string{
 	{"format-version", "upgrade-format-version"},
 	{"last-column-id", schemas.add},
@@ -54,8 +54,9 @@ func (f *findings) checkTableChange(s *step) {
 	f.checkMetadataLogChange(s)
 }
 
-// checkRemovedItems reports the items that are gone without an update. A server may expire snapshots on its own. The files
-// of the remaining snapshots can refer to each schema, spec, sort order and key.
+// checkRemovedItems reports items that disappeared without an update. For snapshots this is only a
+// quality issue, since a server may expire them on its own. It is more serious for schemas, specs,
+// sort orders and keys while snapshots remain, because their files may refer to any of those.
 func (f *findings) checkRemovedItems(s *step, c collection) {
 	level := runner.Should
 	if c == snapshots || len(s.after.list(snapshots.field)) == 0 {
@@ -69,8 +70,8 @@ func (f *findings) checkRemovedItems(s *step, c collection) {
 	}
 }
 
-// checkNewSpecs checks that a new partition spec reuses IDs. The rules address writers, so they only imply that a server,
-// which assigns the IDs, follows them.
+// checkNewSpecs checks that a new partition spec reuses existing IDs where it should. The spec
+// addresses these rules to writers, so it only implies them for a server, which assigns the IDs.
 func (f *findings) checkNewSpecs(s *step) {
 	for i, spec := range s.after.list(specs.field) {
 		if !s.isNew(specs, spec.text(specs.id)) {
@@ -94,7 +95,7 @@ func (f *findings) checkPartitionIDs(path string, spec, old object) {
 	for i, field := range spec.list("fields") {
 		for _, other := range old.list("fields") {
 			isSameID := field.text("field-id") == other.text("field-id")
-			// Format 1 drops a field by giving it the transform void.
+			// In v1, a field is dropped by changing its transform to void.
 			isDropped := field.text("transform") == "void" || other.text("transform") == "void"
 			if !isDropped && (isSameID && !sameSourceAndTransform(field, other) || !isSameID && isEquivalentField(field, other)) {
 				f.addRulef(runner.Should, partitioning, at(path+"/fields", i), "is-but-the",
@@ -120,7 +121,8 @@ func (f *findings) checkNewDuplicates(s *step) {
 	}
 }
 
-// checkNewSnapshots checks that the server stores each snapshot as it was sent. It may add entries to the summary.
+// checkNewSnapshots checks that each new snapshot was stored as sent. The server may add summary
+// entries.
 func (f *findings) checkNewSnapshots(s *step) {
 	fields := []string{"parent-snapshot-id", "timestamp-ms", "manifest-list", "schema-id"}
 	if s.before.format() >= 2 {
@@ -136,7 +138,7 @@ func (f *findings) checkNewSnapshots(s *step) {
 				continue
 			}
 			if !stored.has("parent-snapshot-id") && s.after.find(snapshots, sent.text("parent-snapshot-id")) == nil {
-				sent = sent.without("parent-snapshot-id") // a server may keep no history
+				sent = sent.without("parent-snapshot-id") // a server need not keep history
 			}
 			f.checkStored(at(snapshots.field, i), sent, stored, fields)
 			f.checkStored(at(snapshots.field, i)+"/summary", sent.child("summary"), stored.child("summary"), slices.Sorted(maps.Keys(sent.child("summary"))))
@@ -149,12 +151,13 @@ func (f *findings) checkStored(path string, sent, stored object, fields []string
 		isDefault := field == "sequence-number" && sent.number(field) == stored.number(field)
 		if sent.has(field) && sent.text(field) != stored.text(field) && !isDefault {
 			f.addf(runner.Should, snapshotFields, path+"/"+jsonread.EscapePointerToken(field), "was %.200q, but the commit sent %.200q", stored.text(field), sent.text(field))
-			(*f)[len(*f)-1].Symptom = runner.At + indexes.ReplaceAllString("/"+path, "/0") + "/" + field // each member is a rule of its own
+			(*f)[len(*f)-1].Symptom = runner.At + indexes.ReplaceAllString("/"+path, "/0") + "/" + field // one symptom per field
 		}
 	}
 }
 
-// checkRefChanges checks that only the branches and tags change that the updates name, or whose snapshots they remove.
+// checkRefChanges checks that a branch or tag changes only if an update names it or removes its
+// snapshot.
 func (f *findings) checkRefChanges(s *step) {
 	mayChange := func(name, snapshot string) bool {
 		return s.mentions(name, "set-snapshot-ref", "remove-snapshot-ref") || snapshot != "" && s.mentions(snapshot, snapshots.remove)

@@ -10,16 +10,17 @@ import (
 )
 
 const (
-	// maxSkew is the difference between two clocks, in milliseconds, that Iceberg's libraries accept. They cannot load a
-	// table whose times run backwards by more.
+	// maxSkew is the clock skew, in milliseconds, that the Iceberg libraries tolerate. They can't
+	// load a table whose timestamps go backward by more than this.
 	maxSkew = 60_000
-	// metadataLogLimit is the property with which Iceberg's libraries limit the metadata log. The spec does not name it.
+	// metadataLogLimit is the property that the Iceberg libraries use to cap the metadata log. It
+	// isn't part of the spec.
 	metadataLogLimit = "write.metadata.previous-versions-max"
 )
 
 func (d *Document) updated() int64 { return d.number("last-updated-ms") }
 
-// checkLogs checks the times and logs of one table.
+// checkLogs checks a table's timestamps and logs.
 func (f *findings) checkLogs(d *Document) {
 	if d.has("last-updated-ms") {
 		f.checkEpochMillis(tableFields, "last-updated-ms", d.updated(), d.list(snapshots.field))
@@ -51,7 +52,7 @@ func (f *findings) checkLogs(d *Document) {
 	}
 }
 
-// checkUpdateTime checks the changes of last-updated-ms that no clock explains.
+// checkUpdateTime reports changes to last-updated-ms that clock skew can't explain.
 func (f *findings) checkUpdateTime(s *step) {
 	was, is := s.before.updated(), s.after.updated()
 	switch {
@@ -72,12 +73,13 @@ func (d *Document) fileVersion() int {
 	if match == nil {
 		return -1
 	}
-	version, _ := strconv.Atoi(match[1]) // it has only digits
+	version, _ := strconv.Atoi(match[1]) // the pattern matches only digits
 	return version
 }
 
-// checkFileName checks the name of a new metadata file. The spec describes its naming scheme, but lets a catalog use
-// another one. So only a version that goes back has the level Should: readers that list the folder then take an old file.
+// checkFileName checks the name of a new metadata file. The spec describes a naming scheme but lets
+// catalogs use their own, so only a decreasing version has level Should: it would make readers that
+// list the directory pick an old file.
 func (f *findings) checkFileName(s *step) {
 	if s.before.file == "" || s.after.file == "" || s.before.file == s.after.file || len(s.updates) == 0 {
 		return
@@ -110,7 +112,8 @@ func (f *findings) checkTableClock(s *step) {
 	isOld := func(time int64) bool {
 		return time == s.before.updated() || hasTime(slices.Concat(s.before.list(snapshots.field), s.before.list("snapshot-log"), s.before.list("metadata-log")), time)
 	}
-	// Some servers copy the time of a new snapshot. That is close enough, unless the snapshot is older than the last change.
+	// Some servers use a new snapshot's timestamp. That is close enough, unless the snapshot
+	// predates the previous change.
 	if is := s.after.updated(); isOld(is) || is < s.before.updated() && hasTime(s.after.list(snapshots.field), is) {
 		f.addRulef(runner.Should, tableFields, "last-updated-ms", "is-the-earlier",
 			"was the stale timestamp %d instead of the commit time; its previous value was %d", is, s.before.updated())
@@ -122,7 +125,8 @@ func (f *findings) checkTableClock(s *step) {
 	}
 }
 
-// checkSnapshotLogChange checks that time travel finds the snapshot that was current at each time. The log is optional.
+// checkSnapshotLogChange checks that the optional snapshot log still lets time travel find the
+// snapshot that was current at any given time.
 func (f *findings) checkSnapshotLogChange(s *step) {
 	old, log, current := s.before.list("snapshot-log"), s.after.list("snapshot-log"), s.after.currentSnapshot()
 	if len(old)+len(log) == 0 {
@@ -159,7 +163,7 @@ func (f *findings) checkNewSnapshotEntries(s *step, first int, added []object) {
 			f.addRulef(runner.Should, tableFields, path, "has-the-snapshot",
 				"referred to snapshot %q, which was never current in a metadata file", id)
 		case s.isNew(snapshots, id) && entry.time() == s.after.find(snapshots, id).time():
-			// The spec asks for last-updated-ms, but Java writes the time of a new snapshot.
+			// The spec calls for last-updated-ms, but Java writes a new snapshot's own timestamp.
 		case entry.time() < min(s.before.updated(), s.after.updated()):
 			f.addRulef(runner.Should, tableFields, path+"/timestamp-ms", "is-which-is",
 				"was %d, which is before the previous commit; expected last-updated-ms (%d)", entry.time(), s.after.updated())
@@ -167,7 +171,8 @@ func (f *findings) checkNewSnapshotEntries(s *step, first int, added []object) {
 	}
 }
 
-// checkMetadataLogChange checks that the log gains the previous file, and loses only its oldest entries. The log is optional.
+// checkMetadataLogChange checks that the optional metadata log gains the previous file and loses
+// only its oldest entries.
 func (f *findings) checkMetadataLogChange(s *step) {
 	old, log := s.before.list("metadata-log"), s.after.list("metadata-log")
 	if s.before.file == "" || s.after.file == "" || len(old)+len(log) == 0 {
@@ -185,7 +190,8 @@ func (f *findings) checkMetadataLogChange(s *step) {
 func (f *findings) checkNewMetadataLog(s *step, old, log []object) {
 	kept, added := splitLog(old, log)
 	limit := s.after.limit(metadataLogLimit)
-	// Without the property, a server may have a limit of its own. Its log then keeps its size.
+	// Without the property, the server may apply its own limit, so the log only has to keep its
+	// length.
 	minLen := len(old)
 	if limit > 0 {
 		minLen = min(limit, len(old)+1)

@@ -10,7 +10,7 @@ import (
 
 const (
 	versionLimit = "version.history.num-entries"
-	// defaultVersionLimit is the default of Iceberg's libraries. The spec has no default.
+	// defaultVersionLimit is the Iceberg libraries' default. The spec doesn't define one.
 	defaultVersionLimit = 10
 )
 
@@ -43,7 +43,7 @@ func (f *findings) checkView(d *Document) {
 		f.addf(runner.Must, viewMetadata, "version-log", "did not end with an entry for current version %s", d.currentVersion())
 	}
 	for i, entry := range log {
-		// The entry may be for a removed version, whose time a client has chosen.
+		// Skip entries for removed versions, whose client-chosen timestamps are no longer known.
 		if version := d.find(versions, entry.text(versions.id)); version != nil {
 			f.checkEpochMillis(versionLog, at("version-log", i)+"/timestamp-ms", entry.time(), []object{version})
 		}
@@ -62,7 +62,8 @@ func (f *findings) checkViewChange(s *step) {
 	f.checkVersionLogChange(s)
 }
 
-// checkRetainedVersions checks the limit of the history. A server may keep the versions of the commit beyond the limit.
+// checkRetainedVersions checks the version history against its limit. The versions that the commit
+// added may exceed the limit.
 func (f *findings) checkRetainedVersions(s *step) {
 	count, limit := len(s.after.list(versions.field)), s.after.limit(versionLimit)
 	level := runner.Should
@@ -89,7 +90,7 @@ func (f *findings) checkVersionLogChange(s *step) {
 	if s.before.currentVersion() == s.after.currentVersion() && moves == 1 {
 		moves = 0
 	}
-	// A server may also apply the limit of the versions to the log.
+	// A server may apply the version limit to the log as well.
 	minKept := min(len(afterLastRemoved(old, s.after, versions)), cmp.Or(s.after.limit(versionLimit), defaultVersionLimit)-len(added))
 	if kept < minKept || kept == 0 && len(added) > moves {
 		f.addRulef(runner.Must, versionLog, "version-log", "has-lost-or",
@@ -105,7 +106,7 @@ func (f *findings) checkViewClock(s *step) {
 	if len(log) == 0 || current == s.before.currentVersion() {
 		return
 	}
-	// For a new version, Java writes the time that the client has chosen for it.
+	// For a new version, Java logs the timestamp that the client gave it.
 	last := log[len(log)-1]
 	isClientTime := s.isNew(versions, current) && last.time() == s.after.find(versions, current).time()
 	if !isClientTime && hasTime(slices.Concat(s.before.list(versions.field), s.before.list("version-log")), last.time()) {

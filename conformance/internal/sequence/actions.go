@@ -12,23 +12,25 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 )
 
-// change is the request of a step, and its effect on the model.
+// change is a step's request and its effect on the model.
 type change struct {
 	request rest.Request
 	subject string // for the report; default: the object of the step
-	// conflict is the reason why the server must refuse the request, or "".
+	// conflict is the reason why the server must reject the request, or "" if there is none.
 	conflict string
-	// optional is true if the server may refuse the request although it has accepted the same action before.
+	// optional is true if the server may reject the request even after accepting the same action
+	// earlier.
 	optional bool
 	// names contains the objects that the request may create.
 	names []resource
 	// isCommit is true if the request changes only the metadata of existing objects.
 	isCommit bool
-	// apply changes the model after a success.
+	// apply updates the model after the request succeeds.
 	apply func(rest.Response)
 }
 
-// action returns the change of a step, or nil if the step does not fit the state of the model.
+// action returns the change for a step, or nil if the step doesn't apply in the model's current
+// state.
 type action func(*execution, step) *change
 
 var actions = map[string]action{
@@ -62,8 +64,8 @@ var actions = map[string]action{
 	"transaction": transaction, "failing-transaction": failingTransaction, "double-change": doubleChange,
 }
 
-// optionalActions need features that a server may lack. All other actions are due from the start. A server without
-// create-table makes the case inconclusive.
+// optionalActions need features that a server may not support. All other actions must succeed from
+// their first use. If create-table fails, the case is inconclusive.
 var optionalActions = []string{
 	"create-table", "set-namespace-property", "remove-namespace-property", "purge", "append-to-branch", "tag", "remove-schema", "remove-spec",
 	"set-statistics", "remove-statistics", "set-partition-statistics", "remove-partition-statistics", "limit-log",
@@ -73,7 +75,7 @@ var optionalActions = []string{
 func createNamespace(e *execution, s step) *change {
 	n := s.object.namespace
 	if parent, isNested := parents[n]; isNested && e.properties[parent] == nil {
-		return nil // a server may create the parent, or refuse
+		return nil // a server may either create the parent or reject the request
 	}
 	c := &change{
 		request: rest.CreateNamespaceRequest(e.namespace(n), nil), subject: e.namespaceLabel(n),
@@ -88,11 +90,11 @@ func createNamespace(e *execution, s step) *change {
 func dropNamespace(e *execution, s step) *change {
 	n := s.object.namespace
 	if e.properties[n] == nil || n == 0 && e.properties[childNamespace] != nil {
-		return nil // the spec does not say whether a namespace with only namespaces is empty
+		return nil // the spec doesn't say whether child namespaces block a drop
 	}
 	c := &change{
 		request: rest.DeleteRequest(rest.NamespacePath(e.namespace(n))), subject: e.namespaceLabel(n),
-		optional: e.hasDropped[n], // a server may keep dropped tables for some time
+		optional: e.hasDropped[n], // a server may retain dropped tables for a while
 		apply:    func(rest.Response) { delete(e.properties, n) },
 	}
 	for name := range e.entries {
@@ -121,14 +123,14 @@ func (e *execution) changeNamespace(s step, body jsonObject, value string) *chan
 		return nil
 	}
 	return &change{request: rest.Post(rest.NamespacePath(e.namespace(n))+"/properties", body), subject: e.namespaceLabel(n), apply: func(got rest.Response) {
-		// A server need not store properties, if its response does not list them.
+		// A server need not store a property that its response doesn't list.
 		if value == "" || bytes.Contains(got.Body, []byte(propertyName(s))) {
 			e.properties[n]["properties/"+propertyName(s)] = value
 		}
 	}}
 }
 
-// occupy returns the change of a request that gives a name to an entry.
+// occupy returns the change for a request that claims the name n for an entry.
 func (e *execution) occupy(n name, k rest.Kind, q rest.Request, newEntry func(rest.Response) *entry) *change {
 	_, isStaged := e.staged[n] // a server may reserve the name
 	c := &change{request: q, optional: isStaged, names: []resource{{n, k}}, apply: func(got rest.Response) { e.entries[n] = newEntry(got) }}
@@ -154,7 +156,8 @@ func (e *execution) createRequest(k rest.Kind, s step) rest.Request {
 	return rest.Post(k.Path(e.namespace(s.object.namespace)), body)
 }
 
-// newEntry returns an entry without properties and snapshots. It takes the values that the server may choose from a response.
+// newEntry returns an entry with no properties or snapshots, taking the server-assigned values from
+// got.
 func (e *execution) newEntry(k rest.Kind, got rest.Response) *entry {
 	t := &entry{kind: k, facts: facts{"last-sequence-number": "0"}, loaded: parseLoaded(got)}
 	t.facts.setColumns(firstSchema(e.nestedColumns))
@@ -178,7 +181,8 @@ func create(k rest.Kind) action {
 	}
 }
 
-// stage also stages the names of existing objects. The server may find this conflict now or at the commit.
+// stage stages a table, even under a name that is in use. The server may detect that conflict now
+// or at commit time.
 func stage(e *execution, s step) *change {
 	return &change{
 		request: e.createRequest(rest.Tables, s), optional: true, names: []resource{{s.object, rest.Tables}},
@@ -200,7 +204,9 @@ func commitStaged(e *execution, s step) *change {
 		maps.Copy(t.facts, propertyFacts(t.Metadata.Properties))
 		return t
 	})
-	// The commit is due only directly after its stage, because a later step can take or free the name. It names the format.
+	// The commit has to succeed only directly after staging, since an intervening step could take
+	// or free the name, and only for the format version that every server supports, since the
+	// commit specifies one.
 	last := e.sent[len(e.sent)-1]
 	c.optional = last.action != "stage" || last.object != s.object || parseLoaded(staged).Metadata.Format != formats[0]
 	return c
@@ -214,7 +220,8 @@ func rename(e *execution, s step) *change {
 	q := rest.Post("/"+string(t.kind)+"s/rename", jsonObject{"source": e.identifier(s.object), "destination": e.identifier(s.target)})
 	c := e.occupy(s.target, t.kind, q, func(rest.Response) *entry {
 		delete(e.entries, s.object)
-		t.history.request = []byte(`{"updates":[{"action":"set-location"}]}`) // a server may derive the location from the name
+		// A server may derive the location from the name, so let it change.
+		t.history.request = []byte(`{"updates":[{"action":"set-location"}]}`)
 		return t
 	})
 	c.subject, c.optional = e.label(s.object)+" to "+e.label(s.target), c.optional || s.action == "move"
@@ -234,7 +241,7 @@ func drop(e *execution, s step) *change {
 	}}
 }
 
-// purge spares tables with snapshots, because the server would miss their manifest lists.
+// purge skips tables with snapshots, because their manifest lists don't exist.
 func purge(e *execution, s step) *change {
 	if t := e.table(s.object); t == nil || len(t.Metadata.Snapshots) > 0 {
 		return nil
@@ -294,7 +301,8 @@ func commitMissing(e *execution, s step) *change {
 	return &change{request: rest.Post(e.path(s.object, rest.Tables), e.commitBody(s.object, setProperty(nil, s))), conflict: "the table did not exist"}
 }
 
-// newTransaction returns a transaction with a random commit to the object of the step, and the second commit to its target.
+// newTransaction returns a transaction with a random commit to s.object and the second commit to
+// s.target.
 func (e *execution) newTransaction(s step, second *commit) *change {
 	a, b := e.table(s.object), e.table(s.target)
 	if a == nil || b == nil {
@@ -332,7 +340,8 @@ func failingTransaction(e *execution, s step) *change {
 	return e.newTransaction(s, c)
 }
 
-// doubleChange changes one table twice. The server must apply both changes, or refuse the transaction.
+// doubleChange changes one table twice in a transaction. The server must apply both changes or
+// reject it.
 func doubleChange(e *execution, s step) *change {
 	c := setNamedProperty("conform.second", s)
 	s.target, c.optional = s.object, true

@@ -25,7 +25,7 @@ func (e *execution) describe(r resource) string {
 	return fmt.Sprint(r.kind, " ", e.label(r.name))
 }
 
-// watch makes all later checks read a name.
+// watch adds r to the resources that later checks read.
 func (e *execution) watch(r resource) {
 	if !slices.Contains(e.watched, r) && e.supports(rest.Get(e.path(r.name, r.kind))) {
 		e.watched = append(e.watched, r)
@@ -36,11 +36,11 @@ func (e *execution) exists(r resource) bool {
 	return e.entries[r.name] != nil && e.entries[r.name].kind == r.kind
 }
 
-// fullCheckEvery is the inverse of the share of commits after which the whole catalog is read.
+// fullCheckEvery is how often, on average, a commit is followed by a check of the whole catalog.
 const fullCheckEvery = 4
 
-// checkCatalog compares all objects, namespaces and lists with the model. After most commits it reads only the existing
-// objects of the sequence, because a commit changes no name.
+// checkCatalog compares all objects, namespaces and lists with the model. Commits don't change
+// names, so after most of them it reads only the sequence's existing objects.
 func (e *execution) checkCatalog(last step, c *change) {
 	isFull := !c.isCommit || last.id%fullCheckEvery == 0 || e.similar != nil
 	e.prefetch(last, isFull)
@@ -55,7 +55,8 @@ func (e *execution) checkCatalog(last step, c *change) {
 		if !e.exists(r) && e.load(q).OK() {
 			e.reportf(runner.Should, runner.WrongData, "exists", "%s could be loaded, but should not exist", e.describe(r))
 		}
-		// A server without this operation can respond with 404, so --all is not enough.
+		// A server that doesn't implement HEAD may return 404, so it has to be advertised even with
+		// --all.
 		if q.Method = http.MethodHead; r.name == last.object && e.reader.Advertises(q.Operation()) {
 			if got := e.send(e.reader, q); got.OK() && !e.exists(r) || got.Status == http.StatusNotFound && e.exists(r) {
 				e.reportf(runner.Should, runner.WrongData, "head", "HEAD for %s returned %d, which contradicts GET", e.describe(r), got.Status)
@@ -69,7 +70,7 @@ func (e *execution) checkCatalog(last step, c *change) {
 	}
 }
 
-// withETag returns the request for a load. After some steps it reads a table as a client with a cache does.
+// withETag makes table loads conditional after some steps, as a caching client would.
 func (e *execution) withETag(q rest.Request) rest.Request {
 	if e.sent[len(e.sent)-1].id%3 == 0 && q.Operation().ID == "loadTable" {
 		q.IfNoneMatch = e.cached[q.Path].Header.Get("ETag")
@@ -77,7 +78,7 @@ func (e *execution) withETag(q rest.Request) rest.Request {
 	return q
 }
 
-// load reads an object.
+// load reads an object, returning the cached response after a 304.
 func (e *execution) load(q rest.Request) rest.Response {
 	q = e.withETag(q)
 	got := e.send(e.reader, q)
@@ -90,7 +91,8 @@ func (e *execution) load(q rest.Request) rest.Response {
 	return got
 }
 
-// expectReadable reports whether the read of an existing object has succeeded.
+// expectReadable reports whether the read of an existing object succeeded, and records a problem if
+// it didn't.
 func (e *execution) expectReadable(label string, got rest.Response) bool {
 	if got.Status == http.StatusForbidden {
 		e.session.Err = cmp.Or(e.session.Err, fmt.Errorf("the test user lacks permission to read %s: %v", label, got))
@@ -114,7 +116,8 @@ func (e *execution) checkEntries(withDecoys bool) {
 	}
 }
 
-// compare compares metadata with an entry of the model. The harm applies if the metadata lacks a fact of the model.
+// compare checks metadata against an entry of the model. harm is reported if one of the model's
+// facts was lost.
 func (e *execution) compare(t *entry, got loaded, label string, harm runner.Harm) {
 	found := got.Metadata.facts()
 	for _, key := range selectors {
@@ -122,14 +125,14 @@ func (e *execution) compare(t *entry, got loaded, label string, harm runner.Harm
 	}
 	for _, id := range t.facts.under("snapshots") {
 		if key := "snapshots/" + id; found[key] == "" && len(t.facts.refsTo(id)) == 0 {
-			// A server may expire snapshots without a branch or tag.
+			// A server may expire snapshots that no branch or tag points to.
 			e.reportf(runner.Quality, harm, "history", "%s lost old snapshot %s, although no step removed it", label, id)
 			t.expired = append(t.expired, key)
 		}
 	}
 	for _, f := range []facts{t.facts, found} {
 		maps.DeleteFunc(f, func(key, _ string) bool { return slices.Contains(t.expired, key) })
-		// The statistics of a removed snapshot may stay or go.
+		// The server may keep or drop the statistics of a removed snapshot.
 		maps.DeleteFunc(f, func(key, _ string) bool {
 			_, id, isStatistics := strings.Cut(key, "statistics/")
 			return isStatistics && t.facts["snapshots/"+id] == ""
@@ -152,7 +155,7 @@ func (e *execution) compareFacts(want, found facts, label string, harm runner.Ha
 	e.report(p)
 }
 
-// namespaceResponse has the members of the responses about a namespace and its content.
+// namespaceResponse holds the fields of both a namespace load and a list response.
 type namespaceResponse struct {
 	Properties map[string]string `json:"properties"`
 	rest.Listing
@@ -180,7 +183,7 @@ func (e *execution) checkNamespace(n int) {
 	}
 }
 
-// expectedList is a list with the full names that the model has for it.
+// expectedList is a list request and the full names that the model expects it to return.
 type expectedList struct {
 	request rest.Request
 	noun    string
@@ -214,12 +217,13 @@ func (e *execution) listsOf(n int) (lists []expectedList) {
 	return lists
 }
 
-// fullName returns the name of a namespace as checkList writes it.
+// fullName returns a namespace's name in the form that checkList compares.
 func (e *execution) fullName(n int) string {
 	return strings.Join(rest.SplitNamespace(e.namespace(n)), ".")
 }
 
-// checkList compares a list with full names. Other cases report lists that fail or have pages.
+// checkList compares a list with the expected full names. Failed and paginated lists are left to
+// other cases.
 func (e *execution) checkList(q rest.Request, label string, want []string) {
 	if !e.supports(q) {
 		return

@@ -10,7 +10,7 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 )
 
-// dataType is a schema or the type of a column. The keys of maps are always strings.
+// dataType is a schema or a column type. Map keys are always strings.
 type dataType struct {
 	Type      string    `json:"type"`
 	SchemaID  int       `json:"schema-id"`
@@ -44,7 +44,7 @@ func (t *dataType) UnmarshalJSON(text []byte) error {
 	return json.Unmarshal(text, (*object)(t))
 }
 
-// MarshalJSON writes only the members that the type has.
+// MarshalJSON writes only the fields that apply to the type.
 func (t *dataType) MarshalJSON() ([]byte, error) {
 	switch t.Type {
 	case "struct":
@@ -63,7 +63,7 @@ func (t *dataType) asSchema(id int) jsonObject {
 	return jsonObject{"type": "struct", "schema-id": id, "fields": t.Fields}
 }
 
-// walk visits all columns at any depth, including the elements of lists and the keys and values of maps.
+// walk visits every column at any depth, including list elements and map keys and values.
 func (t *dataType) walk(prefix string, visit func(path string, c *column)) {
 	if t == nil {
 		return
@@ -80,7 +80,7 @@ func (t *dataType) walk(prefix string, visit func(path string, c *column)) {
 	}
 }
 
-// structs returns the structs at any depth, so that the caller can change them.
+// structs returns pointers to the structs at any depth, for the caller to modify.
 func (t *dataType) structs() (all []*dataType) {
 	if t == nil {
 		return nil
@@ -104,7 +104,8 @@ func firstSchema(nested bool) *dataType {
 	return schema
 }
 
-// evolve returns the commit of a schema in which modify has changed one struct, or nil if modify returns false.
+// evolve returns a commit that replaces the schema with a copy in which modify has changed one
+// struct. It returns nil if modify returns false.
 func evolve(t *entry, s step, modify func(within *dataType) bool) *commit {
 	m, schema := &t.Metadata, &dataType{}
 	if json.Unmarshal(rest.EncodeJSON(m.schema(m.SchemaID)), schema) != nil || schema.Type != "struct" || !modify(pick(s, schema.structs()...)) {
@@ -125,7 +126,8 @@ func evolve(t *entry, s step, modify func(within *dataType) bool) *commit {
 	}
 }
 
-// addedPrefix begins the names of added columns. Only these are renamed and dropped, because partitions use the others.
+// addedPrefix is the name prefix of added columns. Only those are renamed and dropped, because
+// partition specs use the others.
 const addedPrefix = "c"
 
 func isAdded(c column) bool { return strings.HasPrefix(c.Name, addedPrefix) }
@@ -156,7 +158,8 @@ func dropColumn(t *entry, s step) *commit {
 		return len(within.Fields) < before
 	})
 	if c != nil {
-		c.optional = true // the schema can equal an earlier one, and Apache's library then refuses the ID -1
+		// The result may equal an earlier schema, and the Apache library then rejects ID -1.
+		c.optional = true
 	}
 	return c
 }
@@ -170,14 +173,15 @@ func useEarlierSchema(t *entry, s step) *commit {
 	})
 }
 
-// repeatSchema adds a schema that the table has. Its highest ID can be below last-column-id, which must stay.
+// repeatSchema adds a schema that the table already has. Its highest column ID may be below
+// last-column-id, which must not decrease.
 func repeatSchema(t *entry, s step) *commit {
 	return withOther(s, t.Metadata.Schemas, t.Metadata.SchemaID, func(schema *dataType) *commit {
 		return &commit{updates: []jsonObject{{"action": "add-schema", "schema": schema.asSchema(nextID(t.Metadata.Schemas))}}, optional: true, apply: func(facts) {}}
 	})
 }
 
-// removeSchema may be refused for a table with snapshots, because they could use the schema.
+// removeSchema may be rejected if the table has snapshots, since they could use the schema.
 func removeSchema(t *entry, s step) *commit {
 	return withOther(s, t.Metadata.Schemas, t.Metadata.SchemaID, func(schema *dataType) *commit {
 		return &commit{

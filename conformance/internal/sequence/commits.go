@@ -10,15 +10,17 @@ import (
 )
 
 const (
-	// lastAdded is the ID with which an update refers to the item that its commit has added last.
+	// lastAdded is the ID that refers to the item most recently added in the same commit.
 	lastAdded = -1
-	// secondID is added to the ID of a step for a second value. No sequence has that many steps.
+	// secondID is added to a step's ID when the step needs a second unique value. No sequence has
+	// that many steps.
 	secondID = 1000
-	// writerDelay is the age of a slow writer's snapshot in milliseconds. Iceberg's libraries accept up to a minute.
+	// writerDelay is the age, in milliseconds, of a slow writer's snapshot. The Iceberg libraries
+	// accept up to a minute.
 	writerDelay = 5000
 )
 
-// commit is a change of one table or view.
+// commit is a change to one table or view.
 type commit struct {
 	requirements, updates []jsonObject
 	apply                 func(facts)
@@ -27,7 +29,8 @@ type commit struct {
 	optional bool
 }
 
-// commitFunc returns the commit of a step to an entry, or nil if the step does not fit its state.
+// commitFunc builds a step's commit to an entry. It returns nil if the step doesn't apply in the
+// entry's current state.
 type commitFunc func(*entry, step) *commit
 
 func propertyName(s step) string { return pick(s, "conform.a", "conform.b") }
@@ -42,7 +45,8 @@ func setNamedProperty(key string, s step) *commit {
 	}
 }
 
-// removeOne returns a commit that removes one of the named facts of a group, or nil if there is none.
+// removeOne returns a commit that removes one of the named facts from a group, or nil if names is
+// empty.
 func removeOne(s step, group string, names []string, update func(name string) jsonObject) *commit {
 	if len(names) == 0 {
 		return nil
@@ -84,8 +88,9 @@ func (c *commit) then(next *commit) *commit {
 	}
 }
 
-// addSnapshot returns the commit of a snapshot without a ref, and the metadata from which a further snapshot of the same
-// commit is built. The time derives from the server's, because the clock of the suite may differ.
+// addSnapshot returns a commit that adds a snapshot without a ref, and the metadata to build a
+// further snapshot in the same commit from. The timestamp is based on the server's, because the
+// local clock may differ.
 func addSnapshot(m metadata, number int, parent string) (*commit, metadata) {
 	id := strconv.Itoa(number)
 	m.Updated = cmp.Or(m.Updated, time.Now().UnixMilli()) + 1
@@ -120,15 +125,16 @@ func addStagedSnapshot(t *entry, s step) *commit {
 	return add
 }
 
-// thenAppend adds an append to a commit that has moved main to the parent.
+// thenAppend extends first, which leaves main at parent, with an append.
 func thenAppend(first *commit, t *entry, m metadata, id int, parent string) *commit {
 	add, _ := addSnapshot(m, id, parent)
 	second := add.then(setRef(t, "main", "branch", strconv.Itoa(id)))
-	second.requirements = nil // the first commit has the same
+	second.requirements = nil // first already has them
 	return first.then(second)
 }
 
-// appendTwice is the commit of a client's transaction with two appends. Its first snapshot is never current.
+// appendTwice commits two appends at once, like a client-side transaction. The first snapshot never
+// becomes current.
 func appendTwice(t *entry, s step) *commit {
 	add, next := addSnapshot(t.Metadata, s.id, t.facts.head("main"))
 	return thenAppend(add.then(setRef(t, "main", "branch", strconv.Itoa(s.id))), t, next, s.id+secondID, strconv.Itoa(s.id))
@@ -142,12 +148,12 @@ func rollbackAndAppend(t *entry, s step) *commit {
 	return thenAppend(setRef(t, "main", "branch", pick(s, others...)), t, t.Metadata, s.id, pick(s, others...))
 }
 
-// lateAppend adds a snapshot that its writer has created before the table's last change.
+// lateAppend appends a snapshot that was created before the table's last change.
 func lateAppend(t *entry, s step) *commit {
 	earlier := *t
 	earlier.Metadata.Updated -= writerDelay
 	c := appendToMain(&earlier, s)
-	c.optional = true // a server may demand growing times
+	c.optional = true // a server may require increasing timestamps
 	return c
 }
 
@@ -155,7 +161,7 @@ func appendToMain(t *entry, s step) *commit { return appendTo(t, s, "main") }
 
 func appendToBranch(t *entry, s step) *commit { return appendTo(t, s, pick(s, "audit", "work")) }
 
-// staleAppend is the append of a client that has not seen the last change of a branch.
+// staleAppend appends like a client that missed the branch's latest change.
 func staleAppend(t *entry, s step) *commit {
 	branch, seen := []string{"main", "audit"}[s.id%2], pick(s, append(t.facts.under("snapshots"), "")...)
 	if seen == t.facts.head(branch) {
@@ -184,7 +190,7 @@ func appendAndExpire(t *entry, s step) *commit {
 	return appendToMain(t, s).then(removeSnapshot(s, old))
 }
 
-// moveRef returns the step that points one of the refs to an existing snapshot.
+// moveRef returns a commitFunc that points one of the refs at an existing snapshot.
 func moveRef(refType string, refs ...string) commitFunc {
 	return func(t *entry, s step) *commit {
 		ref := refs[s.id%len(refs)]
@@ -201,7 +207,8 @@ func removeRef(t *entry, s step) *commit {
 	return removeOne(s, "refs", refs, func(ref string) jsonObject { return jsonObject{"action": "remove-snapshot-ref", "ref-name": ref} })
 }
 
-// setStatistics returns the step for the group "statistics" or "partition-statistics".
+// setStatistics returns a commitFunc that sets a file in group, which is "statistics" or
+// "partition-statistics".
 func setStatistics(group string) commitFunc {
 	return func(t *entry, s step) *commit {
 		if t.facts.head("main") == "" {
@@ -217,7 +224,7 @@ func setStatistics(group string) commitFunc {
 	}
 }
 
-// replaceStatistics sets the statistics of a snapshot that has some.
+// replaceStatistics is like setStatistics, but picks a snapshot that already has statistics.
 func replaceStatistics(group string) commitFunc {
 	return func(t *entry, s step) *commit {
 		if len(t.facts.under(group)) == 0 {
@@ -236,14 +243,15 @@ func removeStatistics(group string) commitFunc {
 	}
 }
 
-// limitHistory returns the step that sets a property to a limit that the sequence has passed.
+// limitHistory returns a commitFunc that sets property to a limit that the sequence has already
+// exceeded.
 func limitHistory(property string) commitFunc {
 	return func(*entry, step) *commit {
 		return &commit{updates: []jsonObject{{"action": "set-properties", "updates": jsonObject{property: "3"}}}, apply: func(facts) {}}
 	}
 }
 
-// upgrade raises the format by one version. A server may refuse format 3.
+// upgrade raises the format version by one. A server may reject v3.
 func upgrade(t *entry, _ step) *commit {
 	format := t.Metadata.Format + 1
 	if format > slices.Max(formats) {

@@ -6,21 +6,23 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 )
 
-// A decoy is an object whose name resembles a name of the sequence. It is a part of the model, so it must stay as it is,
-// and appear only in its own list. No random step names it.
+// A decoy is an object whose name resembles one that the sequence uses. Random steps never touch
+// it, but it is part of the model, so it must stay unchanged and appear only in its own list.
 
-// similarSuffixes contains two endings of names that a faulty server confuses. The names of the sequence have the first.
+// similarSuffixes is a pair of name suffixes that a buggy server confuses. The sequence's names use
+// own, and the decoys use other.
 type similarSuffixes struct{ own, other string }
 
 var suffixPairs = []similarSuffixes{
-	{"_n", "xn"}, // a wildcard of SQL for one character
+	{"_n", "xn"}, // SQL's single-character wildcard
 	{"%n", "xyn"},
 	{"n", "N"},
 	{"n", "n2"},
-	{"n", "n" + rest.Dot + "child"}, // one level, against the two levels of the nested namespace
+	{"n", "n" + rest.Dot + "child"}, // one level containing a dot, versus two levels
 }
 
-// decoyTable is beside the tables of all other sequences. The objectNames are its prefixes, or match them as patterns.
+// decoyTable is the decoy for sequences that don't use suffixPairs. Each of objectNames is a prefix
+// of it, or matches its start as a LIKE pattern.
 const decoyTable = "tx12"
 
 func (e *execution) isDecoy(n name) bool {
@@ -29,7 +31,7 @@ func (e *execution) isDecoy(n name) bool {
 
 func (e *execution) otherName() string { return strings.ReplaceAll(e.similar.other, rest.Dot, ".") }
 
-// script sends a step that is not random, if it fits the model.
+// script runs a fixed step, unless it doesn't apply or would conflict.
 func (e *execution) script(action string, n name) {
 	s := step{action: action, object: n, id: len(e.sent) + 1}
 	if c := e.prepare(s); c != nil && c.conflict == "" {
@@ -37,7 +39,8 @@ func (e *execution) script(action string, n name) {
 	}
 }
 
-// createDecoys creates each decoy after the name that it resembles. A server that takes both for one name can then refuse it.
+// createDecoys creates each decoy after the name that it resembles, so that a server that treats
+// the two as one name can reject the decoy.
 func (e *execution) createDecoys() {
 	if e.similar == nil {
 		if e.namespaces == 1 { // the other sequences drop their first namespace
@@ -52,7 +55,8 @@ func (e *execution) createDecoys() {
 	for _, k := range kinds {
 		e.script("create-"+string(k), name{decoyNamespace, string(k[0]) + e.similar.own})
 	}
-	// The content of the decoys must not prevent these drops. Later, a dropped table could excuse a refusal.
+	// The decoys' contents must not block these drops. They come early because, later on, a dropped
+	// table would excuse a rejection.
 	e.script("drop-namespace", name{namespace: childNamespace})
 	e.script("drop-namespace", name{namespace: 0})
 	e.script("create-namespace", name{namespace: 0})
@@ -64,7 +68,7 @@ func (e *execution) createDecoys() {
 	}
 }
 
-// dropNonDecoys drops the objects of the sequence. Their decoys must stay.
+// dropNonDecoys drops the sequence's own objects. The decoys must survive.
 func (e *execution) dropNonDecoys() {
 	if e.similar == nil {
 		return

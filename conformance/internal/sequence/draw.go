@@ -6,29 +6,33 @@ import (
 )
 
 const (
-	// minSteps is the length up to which a sequence repeats the actions of a large deck. Some faults need a repetition.
+	// minSteps is the length up to which a sequence repeats actions from a large deck. Some bugs
+	// show up only on repetition.
 	minSteps = 24
-	// maxFillers limits the further steps that may make the last actions of a large deck fit.
+	// maxFillers limits the extra steps spent on making a large deck's remaining actions
+	// applicable.
 	maxFillers   = 14
 	maxSmallDeck = 10
-	// draws is the number of random names and choices with which an action is tried.
+	// draws is how many random names and choices are tried for an action.
 	draws = 12
 )
 
-// step is a random operation. Its request depends on the state of the model, so it stays valid if earlier steps are removed.
+// step is a random operation. Its request is built from the model's current state, so it stays
+// valid when shrinking removes earlier steps.
 type step struct {
 	action         string
 	object, target name
-	id             int    // unique in the sequence; it is a part of new values
+	id             int    // unique within the sequence; used to make new values
 	choice         int    // selects among the branches, columns and so on
-	isPaused       bool   // a pause precedes the step, so the server's clock must have advanced
-	text           string // for the report, after the step was sent
+	isPaused       bool   // pause first, so that the server's clock advances
+	text           string // for the report; set once the step is sent
 }
 
 // pick returns the option that the step selects. There must be at least one option.
 func pick[T any](s step, options ...T) T { return options[s.choice%len(options)] }
 
-// playProfile sends a new sequence. It draws the actions without replacement, so that each seed covers them all.
+// playProfile runs a new sequence. The profile's actions form decks, which are played in order.
+// Actions are drawn from a deck without replacement, so that every seed covers them all.
 func (e *execution) playProfile() {
 	e.createDecoys()
 	for deck := range strings.SplitSeq(e.actions, ";") {
@@ -40,7 +44,7 @@ func (e *execution) playProfile() {
 	e.dropNonDecoys()
 }
 
-// playDeck sends each action once, as soon as it fits the model. Only a large deck repeats actions.
+// playDeck runs each action once, as soon as it applies. Only large decks repeat actions.
 func (e *execution) playDeck(cards []string) {
 	pending, fillers := e.shuffled(cards), 0
 	if len(cards) > maxSmallDeck {
@@ -61,8 +65,8 @@ func (e *execution) shuffled(cards []string) []string {
 	return cards
 }
 
-// playAction sends a step with the action, and reports whether it has found one that fits. The suffix "!" asks for a step
-// that conflicts with the state of the catalog.
+// playAction looks for an applicable step with the given action, runs it, and reports whether it
+// found one. A "!" suffix asks for a step that conflicts with the catalog's state.
 func (e *execution) playAction(card string) bool {
 	action, wantsConflict := strings.CutSuffix(card, "!")
 	for range draws {

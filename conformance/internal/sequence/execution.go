@@ -20,27 +20,29 @@ type execution struct {
 	variant
 	model
 	session    *runner.Session
-	root       string                    // the beginning of the names of its namespaces
-	ignored    map[int]bool              // the namespaces that no check reads
-	hasDropped map[int]bool              // the namespaces in which a step has dropped an object
-	watched    []resource                // the tables and views that a step has named
+	root       string                    // prefix of its namespace names
+	ignored    map[int]bool              // namespaces that checks skip
+	hasDropped map[int]bool              // namespaces that an object was dropped from
+	watched    []resource                // tables and views that steps have named
 	cached     map[string]rest.Response  // by path, for conditional reads
-	prefetched map[readKey]rest.Response // of readAhead, during a check
-	inspected  rest.Response             // the response that the running check is about
+	prefetched map[readKey]rest.Response // set by prefetch during a check
+	inspected  rest.Response             // the response being checked
 	sent       []step
 	suspects   [][]step // for confirmStaleTime
 
-	// problem is the first violation of the spec, or else the first problem of the level Quality.
+	// problem is the first spec violation or, failing that, the first Quality problem.
 	problem *problem
-	// violations contains the first problem for each broken invariant. The model stays valid, so the execution goes on.
+	// violations holds the first problem for each broken invariant. These leave the model valid, so
+	// the execution continues.
 	violations []*problem
-	// err is set if the execution is inconclusive, and calls then has its requests.
+	// err is set if the execution is inconclusive, in which case calls holds its requests.
 	err   error
 	calls []rest.Call
 	ended bool
 }
 
-// problem is a difference between the server and the model, with the steps and requests that lead to it.
+// problem is a difference between the server and the model, with the steps and requests that led to
+// it.
 type problem struct {
 	level         runner.Level
 	harm          runner.Harm
@@ -65,7 +67,7 @@ func (p *problem) describe(seed uint64) string {
 	return fmt.Sprintf("%s. Steps (seed %d): %s", p.text, seed, strings.Join(steps, "; "))
 }
 
-// replay sends those of the steps that fit the model.
+// replay runs the steps in a new execution, skipping those that no longer apply.
 func (s *search) replay(steps []step) *execution {
 	return s.execute(func(e *execution) {
 		for _, step := range steps {
@@ -91,7 +93,8 @@ func (s *search) execute(play func(*execution)) *execution {
 		if q := rest.CreateNamespaceRequest(e.namespace(0), nil); e.similar == nil {
 			session.SendOrSetError(q)
 		} else if got := e.send(e.reader, rest.Get(rest.NamespacePath(e.namespace(0)))); got.Status == http.StatusBadRequest {
-			e.rejections["names with "+e.similar.own], e.ended = got, true // no request could drop such a namespace
+			// Such a namespace could never be dropped.
+			e.rejections["names with "+e.similar.own], e.ended = got, true
 		} else if got := e.send(e.writer, q); !got.OK() || !e.send(e.reader, rest.Get(rest.NamespacePath(e.namespace(0)))).OK() {
 			e.rejections["names with "+e.similar.own], e.ended = got, true // other cases test unusual names
 		}
@@ -106,7 +109,7 @@ func (s *search) execute(play func(*execution)) *execution {
 
 func (e *execution) hasEnded() bool { return e.ended || e.session.Conclude(nil) != nil }
 
-// reportf records a problem. A violation of the spec ends the execution.
+// reportf records a problem. A spec violation ends the execution.
 func (e *execution) reportf(level runner.Level, harm runner.Harm, symptom, format string, args ...any) {
 	e.report(e.newProblem(level, harm, symptom, fmt.Sprintf(format, args...)))
 }
@@ -143,7 +146,8 @@ func (e *execution) supports(q rest.Request) bool {
 	return e.session.RequireAdvertised(q.Operation().ID) == nil && !slices.Contains(e.missing, q.Operation().ID)
 }
 
-// prepare returns the change of a step, or nil if the step does not fit the model or the server lacks its operation.
+// prepare returns the change for a step, or nil if the step doesn't apply or the server doesn't
+// support its operation.
 func (e *execution) prepare(s step) *change {
 	if e.hasEnded() {
 		return nil
@@ -154,7 +158,8 @@ func (e *execution) prepare(s step) *change {
 	return nil
 }
 
-// feature returns the name of the ability that a step needs, and whether each server with the operation must have it.
+// feature returns the name of the feature that a step needs, and whether every server that
+// advertises the operation must support it.
 func (e *execution) feature(s step, c *change) (feature string, isRequired bool) {
 	op := c.request.Operation()
 	feature, isRequired = s.action, !slices.Contains(optionalActions, s.action) && e.writer.Advertises(op)
@@ -167,14 +172,15 @@ func (e *execution) feature(s step, c *change) (feature string, isRequired bool)
 	return feature, isRequired
 }
 
-// sendChange sends the request of a change. It repeats the request after a refusal that says nothing about the step.
+// sendChange sends a change's request, retrying after rejections that aren't caused by the step
+// itself.
 func (e *execution) sendChange(s step, c *change) rest.Response {
 	if s.isPaused && !e.skipsPauses {
 		e.session.Err = cmp.Or(e.session.Err, wait.For(e.session.Ctx, clockPause))
 	}
 	got := e.send(e.writer, c.request)
 	if c.conflict == "" && got.Field("error", "type") == "CommitFailedException" {
-		got = e.send(e.writer, c.request) // the spec lets a server demand a retry
+		got = e.send(e.writer, c.request) // the spec lets a server ask for a retry
 	}
 	if c.conflict == "" && got.Refused() && e.format != 0 && c.request.Operation().ID == "createTable" && !e.works[e.formatName()] {
 		return e.createWithoutFormat(s, got)
@@ -185,7 +191,8 @@ func (e *execution) sendChange(s step, c *change) rest.Response {
 	return got
 }
 
-// createWithoutFormat repeats a refused creation in the server's default format. If that helps, the sequence continues in that format.
+// createWithoutFormat retries a rejected create with the server's default format version. If that
+// succeeds, the rest of the sequence uses the default too.
 func (e *execution) createWithoutFormat(s step, rejection rest.Response) rest.Response {
 	feature, format := e.formatName(), e.format
 	e.format = 0
@@ -234,7 +241,8 @@ func (e *execution) runStep(s step) {
 	}
 }
 
-// checkResponse checks the metadata in the response to a step, unless the load after the step has had the same body.
+// checkResponse checks the metadata in a step's response, unless the subsequent load returned the
+// same body.
 func (e *execution) checkResponse(s step, got rest.Response) {
 	e.inspected = got
 	label, t := "the response for "+e.label(s.object), e.entries[s.object]
@@ -247,11 +255,12 @@ func (e *execution) checkResponse(s step, got rest.Response) {
 	e.noteViolations(label, invariant.Check(invariant.Parse(got.Body)), false)
 }
 
-// checkRejection judges the refusal of a valid request. A step is due if the spec requires its feature, or if the server has
-// accepted the feature before.
+// checkRejection decides whether the rejection of a valid request is a problem. mustSucceed is true
+// if the spec requires the step's feature or the server has accepted it before.
 func (e *execution) checkRejection(s step, c *change, got rest.Response, mustSucceed bool) {
 	if e.isDecoy(s.object) || e.similar != nil && c.request.Method == http.MethodPost && len(c.names) > 0 {
-		// A server may refuse a name. If it takes two names for one, the refused name can then be loaded.
+		// A server may reject an unusual name. If it treats two names as one, the rejected name
+		// will still load, so stop watching it.
 		mustSucceed = false
 		e.watched = slices.DeleteFunc(e.watched, func(r resource) bool { return slices.Contains(c.names, r) && !e.exists(r) })
 	}
@@ -266,7 +275,7 @@ func (e *execution) checkRejection(s step, c *change, got rest.Response, mustSuc
 	}
 }
 
-// suffix returns the end of a namespace's name.
+// suffix returns the part of a namespace's name that follows e.root.
 func (e *execution) suffix(n int) string {
 	switch {
 	case e.similar == nil:
@@ -291,7 +300,7 @@ func (e *execution) identifier(n name) jsonObject {
 	return jsonObject{"namespace": rest.SplitNamespace(e.namespace(n.namespace)), "name": n.name}
 }
 
-// table returns the table with a name, or nil.
+// table returns the named table, or nil.
 func (m *model) table(n name) *entry {
 	if t := m.entries[n]; t != nil && t.kind == rest.Tables {
 		return t

@@ -7,17 +7,17 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/invariant"
 )
 
-// clockPause is longer than a tick of a clock that counts whole seconds.
+// clockPause is long enough for a clock with one-second resolution to advance.
 const clockPause = 1100 * time.Millisecond
 
-// history contains what the check of an entry's next response needs.
+// history holds what is needed to check an entry's next response against its previous one.
 type history struct {
 	body     []byte
 	document *invariant.Document // nil if the next response cannot be compared with the last one
-	request  []byte              // the commit that the server has accepted since then, or nil
+	request  []byte              // the commit accepted since then, or nil
 }
 
-// checkHistory checks a response to a load, and the change since the previous one.
+// checkHistory checks the invariants of a load response and of the change since the previous one.
 func (e *execution) checkHistory(h *history, body []byte, label string) {
 	change := invariant.Change{Before: h.document, After: invariant.Parse(body), Request: h.request}
 	*h = history{body: body, document: change.After}
@@ -39,8 +39,9 @@ func (e *execution) noteViolations(label string, violations []invariant.Violatio
 	}
 }
 
-// confirmStaleTime repeats the sequences whose last step has left an old time, with a pause before that step. A correct
-// server leaves an old time only if it is faster than its clock. The result is nil if each pause has helped.
+// confirmStaleTime replays each sequence whose last step left a stale timestamp, this time pausing
+// before that step. A correct server repeats a timestamp only when it commits twice within one
+// clock tick. It returns nil if the pause fixed every case.
 func (s *search) confirmStaleTime(suspects [][]step) []*problem {
 	for _, steps := range suspects {
 		last := &steps[len(steps)-1]

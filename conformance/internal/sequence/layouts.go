@@ -42,7 +42,8 @@ func addSpec(t *entry, fields []layoutField) jsonObject {
 	return jsonObject{"action": "add-spec", "spec": jsonObject{"spec-id": nextID(t.Metadata.Specs), "fields": append([]layoutField{}, fields...)}}
 }
 
-// partition replaces the fields of the default spec. In format 1 it adds a field, because that format cannot drop one.
+// partition replaces the default spec's fields. In v1, which can't drop partition fields, it adds
+// one instead.
 func partition(t *entry, s step) *commit {
 	var spec layout
 	field := newLayoutField(t, s)
@@ -55,7 +56,8 @@ func partition(t *entry, s step) *commit {
 	spec.Fields = append(slices.Clone(spec.Fields), field)
 	return &commit{
 		updates: []jsonObject{addSpec(t, spec.Fields), {"action": "set-default-spec", "spec-id": lastAdded}},
-		// The IDs of format 1 have no gaps, but a removed spec leaves one. A server may also refuse two buckets of one column.
+		// Field IDs must be consecutive in v1, but a removed spec leaves a gap. A server may also
+		// reject two bucket fields on one column.
 		optional: t.Metadata.Format == 1 && field.ID != 1000,
 		apply:    func(f facts) { f["default-spec"] = spec.fact() },
 	}
@@ -70,14 +72,14 @@ func useEarlierSpec(t *entry, s step) *commit {
 	})
 }
 
-// repeatSpec adds a spec that the table has. The server must refuse it, or reuse its ID.
+// repeatSpec adds a spec that the table already has. The server must reject it or reuse its ID.
 func repeatSpec(t *entry, s step) *commit {
 	return withOther(s, t.Metadata.Specs, t.Metadata.SpecID, func(spec layout) *commit {
 		return &commit{updates: []jsonObject{addSpec(t, spec.Fields)}, optional: true, apply: func(facts) {}}
 	})
 }
 
-// removeSpec may be refused for a table with snapshots, because their manifests could use the spec.
+// removeSpec may be rejected if the table has snapshots, since their manifests could use the spec.
 func removeSpec(t *entry, s step) *commit {
 	return withOther(s, t.Metadata.Specs, t.Metadata.SpecID, func(spec layout) *commit {
 		return &commit{

@@ -24,7 +24,7 @@ type metadata struct {
 	Updated       int64             `json:"last-updated-ms"`
 	Properties    map[string]string `json:"properties"`
 	Schemas       []*dataType       `json:"schemas"`
-	OnlySchema    *dataType         `json:"schema"` // of format 1
+	OnlySchema    *dataType         `json:"schema"` // v1 only
 	SchemaID      int               `json:"current-schema-id"`
 	LastColumn    int               `json:"last-column-id"`
 	Specs         []layout          `json:"partition-specs"`
@@ -71,12 +71,14 @@ func (v viewVersion) sql() (text string) {
 }
 
 func parseLoaded(got rest.Response) (l loaded) {
-	_ = json.Unmarshal(got.Body, &l) // a member of a wrong type stays empty, and then differs from the model
+	// A field of the wrong type stays empty, and then shows up as a difference from the model.
+	_ = json.Unmarshal(got.Body, &l)
 	l.Metadata.Schemas = slices.DeleteFunc(l.Metadata.Schemas, func(s *dataType) bool { return s == nil })
 	return l
 }
 
-// schema returns the schema with an ID, or nil.
+// schema returns the schema with the given ID, falling back to the v1 schema field, which may be
+// nil.
 func (m *metadata) schema(id int) *dataType {
 	for _, s := range m.Schemas {
 		if s.SchemaID == id {
@@ -86,7 +88,7 @@ func (m *metadata) schema(id int) *dataType {
 	return m.OnlySchema
 }
 
-// numbered is a schema, a layout or a version of a view.
+// numbered is a schema, a layout or a view version.
 type numbered interface{ id() int }
 
 func nextID[T numbered](all []T) (id int) {
@@ -96,7 +98,8 @@ func nextID[T numbered](all []T) (id int) {
 	return id + 1
 }
 
-// withOther returns the commit for one of the items without the current ID, or nil if there is none.
+// withOther builds a commit for one of the items other than the current one. It returns nil if
+// there are no others.
 func withOther[T numbered](s step, all []T, current int, build func(T) *commit) *commit {
 	others := slices.DeleteFunc(slices.Clone(all), func(item T) bool { return item.id() == current })
 	if len(others) == 0 {
@@ -106,7 +109,8 @@ func withOther[T numbered](s step, all []T, current int, build func(T) *commit) 
 	return build(pick(s, others...))
 }
 
-// facts returns the facts that the model also has. Two entries for one ID are joined, so they differ from the model.
+// facts converts the metadata to the facts that the model tracks. Duplicate entries for one ID are
+// concatenated, so that they show up as a difference.
 func (m *metadata) facts() facts {
 	f := propertyFacts(m.Properties)
 	f["uuid"], f["format-version"] = m.TableUUID+m.ViewUUID, strconv.Itoa(m.Format)

@@ -10,14 +10,13 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 )
 
-// jsonObject is a JSON object in a request.
 type jsonObject = map[string]any
 
-// The first name is a prefix of the others, and as a pattern of SQL the second matches the third.
+// The first name is a prefix of the others, and the second matches the third as a SQL LIKE pattern.
 var objectNames = []string{"t", "t_1", "tx1"}
 
-// namespaceSuffixes distinguish the namespaces of a sequence: the second has the first as a prefix, and the third is its child.
-// The last two are decoys, whose names begin differently.
+// namespaceSuffixes distinguish a sequence's namespaces. The first is a prefix of the second and
+// the parent of the third. The last two are decoys, whose names have a different stem.
 var namespaceSuffixes = []string{"", "x", ".child", "", ".decoy"}
 
 // Indexes of namespaceSuffixes.
@@ -28,7 +27,7 @@ const (
 	decoyChild
 )
 
-// parents contains the parent of each nested namespace.
+// parents maps each nested namespace to its parent.
 var parents = map[int]int{childNamespace: 0, decoyChild: decoyNamespace}
 
 // name is the name of a table or view.
@@ -39,26 +38,28 @@ type name struct {
 
 // model is the state that the acknowledged steps must have produced.
 type model struct {
-	properties map[int]facts // of each existing namespace
+	properties map[int]facts // for each existing namespace
 	entries    map[name]*entry
 	staged     map[name]rest.Response
-	dropped    *entry // the last table that was dropped with its files, or nil
+	dropped    *entry // the last table dropped without a purge, or nil
 }
 
-// entry is a table or view of the model.
+// entry is a table or view in the model.
 type entry struct {
 	kind    rest.Kind
 	facts   facts
-	expired []string // the keys of the snapshots that the server has removed on its own
-	// loaded is the last response that has matched the facts. Steps build their requests from it, as a client does.
+	expired []string // keys of the snapshots that the server expired on its own
+	// loaded is the last response that matched the facts. Steps build their requests from it, as a
+	// client would.
 	loaded
 	history history
 }
 
-// facts describes an object by keys such as "refs/main". An empty value equals a missing key.
+// facts is a flat description of an object, with keys such as "refs/main". An empty value is
+// equivalent to a missing key.
 type facts map[string]string
 
-// under returns the sorted names of a group of facts, such as "main" for "refs".
+// under returns the sorted names in a group of facts, such as "main" in "refs".
 func (f facts) under(group string) (names []string) {
 	for key, value := range f {
 		if name, found := strings.CutPrefix(key, group+"/"); found && value != "" {
@@ -69,10 +70,12 @@ func (f facts) under(group string) (names []string) {
 	return names
 }
 
-// selectors are the facts that select the columns. The server chooses their values, which only a step that selects columns may change.
+// selectors are the facts that determine the current columns. The server assigns their values,
+// which may change only in a step that changes the columns.
 var selectors = []string{"current-schema-id", "current-version-id"}
 
-// firstDifference returns the first key with different values, or "". Another UUID or selector explains further differences.
+// firstDifference returns the first key whose values differ, or "". It checks the UUID and
+// selectors first, because a difference there explains the others.
 func (f facts) firstDifference(other facts) string {
 	for _, key := range slices.Concat([]string{"uuid"}, selectors, slices.Sorted(maps.Keys(f)), slices.Sorted(maps.Keys(other))) {
 		if f[key] != other[key] {
@@ -98,7 +101,8 @@ func (f facts) refsTo(snapshot string) []string {
 	return slices.DeleteFunc(f.under("refs"), func(ref string) bool { return f.head(ref) != snapshot })
 }
 
-// setColumns replaces the facts about columns. The IDs are separate facts, because the server chooses those of a new table.
+// setColumns replaces the column facts. IDs are separate facts, because the server assigns them for
+// a new table.
 func (f facts) setColumns(schema *dataType) {
 	maps.DeleteFunc(f, func(key, _ string) bool { return strings.HasPrefix(key, "column") || slices.Contains(selectors, key) })
 	schema.walk("", func(path string, c *column) {

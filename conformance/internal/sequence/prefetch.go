@@ -12,8 +12,9 @@ type readKey struct{ method, path, query string }
 
 func keyOf(q rest.Request) readKey { return readKey{q.Method, q.Path, q.Query} }
 
-// prefetch sends the reads of a check at the same time if the server is distant. The check then takes their responses
-// from e.ahead in its usual order, so it finds the same problem as on a near server.
+// prefetch sends a check's reads concurrently if the server is remote. The check then consumes the
+// responses from e.prefetched in its usual order, so it finds the same problem as it would on a
+// local server.
 func (e *execution) prefetch(last step, isFull bool) {
 	if e.session.Width() == 1 || e.hasEnded() {
 		return

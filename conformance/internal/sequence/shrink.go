@@ -6,10 +6,11 @@ import (
 	"slices"
 )
 
-// maxShrinkSteps limits the steps that are sent to shorten one sequence.
+// maxShrinkSteps limits the number of steps sent while shrinking one sequence.
 const maxShrinkSteps = 600
 
-// shrink returns the same problem with a sequence from which no step can be removed, unless it reaches maxShrinkSteps.
+// shrink reproduces p with a sequence from which no step can be removed, or with the shortest one
+// found within maxShrinkSteps.
 func (s *search) shrink(p *problem) *problem {
 	budget := maxShrinkSteps
 	s.variant, s.skipsPauses = p.variant, true
@@ -33,14 +34,14 @@ func (s *search) shrink(p *problem) *problem {
 	return p
 }
 
-// simplerActions contains replacements that can make other steps needless.
+// simplerActions maps actions to simpler replacements, which may make other steps removable.
 var simplerActions = map[string]string{
 	"append-to-branch": "append", "append-twice": "append", "late-append": "append", "rollback-and-append": "append",
 	"append-and-expire": "append", "commit-staged": "create-table", "register": "create-table",
 }
 
-// shorterSequences yields the sequences that lack size neighbouring steps, or have a simpler step.
-// They keep the last step, which shows the problem.
+// shorterSequences yields copies of steps with size consecutive steps removed or one step
+// simplified. The last step, which triggers the problem, is always kept.
 func shorterSequences(steps []step, size int) iter.Seq[[]step] {
 	return func(yield func([]step) bool) {
 		stride := size

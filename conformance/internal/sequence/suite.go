@@ -1,12 +1,16 @@
-// Package sequence sends random operations on a few names, and compares the catalog with a model after each of them.
+// Package sequence is a model-based test: it runs random operations on a few names, and compares
+// the catalog with a model after each one. Start with profiles and [Cases] in suite.go; actions.go
+// defines the operations, and check.go the comparison.
 //
-// The model shares no code with our servers. It contains only facts that each correct server must keep, and takes the
-// IDs that a server may choose from its responses. A failed sequence is shortened before it is reported.
+// The model shares no code with our servers. It holds only facts that every correct server must
+// preserve, and takes server-assigned IDs from the responses. A failing sequence is shrunk before
+// it is reported.
 //
-// Another connection reads the objects after each step. A case has a sequence for each table format, and continues in the
-// default format if the server refuses one. The default seed is fixed, so the same server gets the same steps. A valid step
-// that gets an error fails the case, with the exceptions in judgeRefusal. A broken rule of package invariant fails only
-// the case for that rule, and the sequence goes on.
+// After each step, the objects are read over a separate connection. A case runs one sequence per
+// table format version, falling back to the server's default if a version is rejected. The default
+// seed is fixed, so a given server always gets the same steps. An error for a valid step fails the
+// case, with the exceptions listed in checkRejection. A violation found by package invariant fails
+// only the case for that rule, and the sequence continues.
 package sequence
 
 import (
@@ -23,20 +27,21 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
-// formats contains the format version of the tables in each sequence of a case. The format that all servers have comes
-// first, so the later sequences know the features of the server.
+// formats lists the table format version for each of a case's sequences. The version that every
+// server supports comes first, so that later sequences know which features the server has.
 var formats = []int{2, 1, 3}
 
-// profile is a case: it selects the actions and names of its sequences.
+// profile defines a case by the actions and names that its sequences use.
 type profile struct {
 	id, title, source string
-	// actions contains decks of names from the map actions, with semicolons between the decks. See playProfile.
+	// actions holds semicolon-separated decks of keys from the actions map. See playProfile.
 	actions string
 	// needs is the action without which the case proves nothing.
 	needs             string
 	namespaces, names int
 	nestedColumns     bool
-	// decoyKind is the kind of the decoy beside each sequence. Without it, each sequence has the decoys of a resemblance.
+	// decoyKind is the kind of the decoy created alongside each sequence. If it is empty, each
+	// sequence gets its decoys from one of suffixPairs instead.
 	decoyKind rest.Kind
 }
 
@@ -96,10 +101,12 @@ var profiles = []profile{
 	},
 }
 
-// Log takes a broken invariant for the case that reports it. If it needs an example, it calls shorten.
+// Log passes an invariant violation to the case that reports it. The implementation calls shorten
+// if it needs a minimal example.
 type Log func(v invariant.Violation, shorten func() (text string, calls []rest.Call))
 
-// Cases returns the cases for one server. They send no steps for its missing operations, which another case reports.
+// Cases returns the sequence cases for one server. They skip steps that need a missing operation,
+// which another case reports.
 func Cases(log Log, missingOperations func(*runner.Session) []string) (cases []runner.Case) {
 	for i, p := range profiles {
 		d := runner.Description{
@@ -120,7 +127,8 @@ func (p profile) suffixPairs() []similarSuffixes {
 	return suffixPairs
 }
 
-// CheckNodes runs a sequence of each profile. Each sequence sends its steps to another node, and its reads to the next one.
+// CheckNodes runs a sequence for each profile, rotating through the nodes. Each sequence writes to
+// one node and reads from the next.
 func CheckNodes(s *runner.Session, nodes []*rest.Client) error {
 	var minor error
 	var calls []rest.Call
@@ -140,7 +148,7 @@ func CheckNodes(s *runner.Session, nodes []*rest.Client) error {
 
 // variant distinguishes the sequences of one profile.
 type variant struct {
-	format  int              // of new tables; 0 leaves the choice to the server
+	format  int              // for new tables; 0 lets the server choose
 	similar *similarSuffixes // optional
 }
 
@@ -151,20 +159,21 @@ type search struct {
 	writer, reader *rest.Client
 	random         *rand.Rand
 	number, runs   int
-	// works contains the features that the server has accepted at least once, and refusals the others.
+	// works holds the features that the server has accepted at least once, and rejections holds the
+	// others.
 	works      map[string]bool
 	rejections map[string]rest.Response
 	hasSent    map[string]bool // by action
 	missing    []string        // the operations for which the server has no handler
 
 	variant // of the current sequence
-	// advancesTime contains the actions that have set a new time after a pause.
+	// advancesTime holds the actions that were seen to set a new timestamp after a pause.
 	advancesTime map[string]bool
-	// skipsPauses is true for shortened sequences, because a pause has already proved their fault.
+	// skipsPauses is true while shrinking, because a pause has already confirmed the bug.
 	skipsPauses bool
 }
 
-// newSearch returns a search with the profiles in turn for growing numbers.
+// newSearch returns a search for the profile with the given number, wrapping around.
 func newSearch(session *runner.Session, number int, missing []string) *search {
 	return &search{
 		profile: profiles[number%len(profiles)], number: number, parent: session, random: rand.New(rand.NewPCG(session.Options.Seed, uint64(number))),
@@ -172,7 +181,8 @@ func newSearch(session *runner.Session, number int, missing []string) *search {
 	}
 }
 
-// run runs the sequences, and returns the outcome of the case. Without a log, a broken invariant fails the case itself.
+// run runs the sequences and returns the case's outcome. If log is nil, invariant violations fail
+// this case directly.
 func (s *search) run(writer, reader *rest.Client, sequences int, log Log) error {
 	if err := s.parent.RequireAdvertised("createNamespace", "loadNamespaceMetadata", "createTable", "loadTable"); err != nil {
 		return err
@@ -184,7 +194,8 @@ func (s *search) run(writer, reader *rest.Client, sequences int, log Log) error 
 		if s.format = formats[i%len(formats)]; s.suffixPairs() != nil {
 			s.format, s.similar = 0, &suffixPairs[i]
 		}
-		// Behind a balancer, each new pair of connections is a chance to reach two nodes.
+		// Behind a load balancer, each new pair of connections is another chance to reach two
+		// different nodes.
 		s.writer, s.reader = writer.WithOwnConnections(), reader.WithOwnConnections()
 		defer s.writer.Transport.CloseIdleConnections()
 		defer s.reader.Transport.CloseIdleConnections()
@@ -221,7 +232,7 @@ func (s *search) run(writer, reader *rest.Client, sequences int, log Log) error 
 	return outcome
 }
 
-// sequenceNames names the sequences with the numbers from first to before end.
+// sequenceNames returns the names of the sequences in the range [first, end).
 func (s *search) sequenceNames(first, end int) (names []string) {
 	for i := first; i < end; i++ {
 		if s.suffixPairs() != nil {
@@ -233,8 +244,9 @@ func (s *search) sequenceNames(first, end int) (names []string) {
 	return names
 }
 
-// report returns the outcome for the first problem. It has the symptoms of all problems of that level, and names the
-// steps that the problems have prevented, and the sequences that an inconclusive one has left unfinished.
+// report returns the outcome for the first problem, with the symptoms of all problems at the same
+// level. It lists as untested the steps that the problems prevented and the sequences that an
+// inconclusive one left unfinished.
 func (s *search) report(problems []*problem, untested, unfinished []string) error {
 	for action := range strings.FieldsSeq(s.actions) {
 		if action = strings.Trim(action, "!;"); !s.hasSent[action] {
@@ -260,7 +272,8 @@ func (s *search) report(problems []*problem, untested, unfinished []string) erro
 	return outcome
 }
 
-// describeRejections returns the outcome of a case without a problem. Sequences of refused steps prove nothing.
+// describeRejections returns the outcome of a case that found no problem. The case doesn't pass if
+// its essential steps were rejected, since it then proved nothing.
 func (s *search) describeRejections(steps []string) error {
 	if got, rejected := s.rejections["create-table"]; rejected {
 		return runner.PrerequisiteFailed("createTable", got)

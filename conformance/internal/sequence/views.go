@@ -7,7 +7,8 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 )
 
-// addVersion returns the commit of a new version. It has a new schema, unless it gets the ID of an existing one.
+// addVersion returns a commit that adds a view version. It also adds a schema if schemaID is
+// lastAdded.
 func addVersion(v *entry, s step, id, schemaID int) *commit {
 	schema, sql := v.Metadata.schema(schemaID), fmt.Sprint("select ", s.id)
 	version, c := rest.ViewVersion(id, "sales", sql), &commit{}
@@ -32,7 +33,8 @@ func replaceView(v *entry, s step) *commit {
 	return makeCurrent(addVersion(v, s, nextID(v.Metadata.Versions), lastAdded))
 }
 
-// replaceWithUsedID is the commit of a client that has not seen the last version. The server assigns another ID.
+// replaceWithUsedID commits like a client that missed the latest version. The server must assign a
+// different ID.
 func replaceWithUsedID(v *entry, s step) *commit {
 	return makeCurrent(addVersion(v, s, v.Metadata.VersionID, lastAdded))
 }
@@ -42,7 +44,7 @@ func replaceWithHighID(v *entry, s step) *commit {
 	return makeCurrent(addVersion(v, s, nextID(v.Metadata.Versions)+s.id, lastAdded))
 }
 
-// replaceQuery keeps the schema of the view.
+// replaceQuery replaces the view's SQL but keeps its schema.
 func replaceQuery(v *entry, s step) *commit {
 	i := slices.IndexFunc(v.Metadata.Versions, func(version viewVersion) bool { return version.ID == v.Metadata.VersionID })
 	if i < 0 {

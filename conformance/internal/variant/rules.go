@@ -8,21 +8,26 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 )
 
-// rule limits the variants of members, because the schemas allow more than the text of the specifications.
+// rule restricts the variants of some fields, where the OpenAPI schemas allow more than the specs'
+// prose does.
 type rule struct {
-	// places are values of Variant.Place, separated by spaces. OPERATION:PLACE applies only to that operation.
+	// places is a space-separated list of Variant.Place values. OPERATION:PLACE applies only to
+	// that operation.
 	places string
 	reason string
 
-	// requiredFrom is the first format version in which the member must be present. In earlier ones, it keeps its value. Optional.
+	// requiredFrom, if set, is the first format version that requires the field. In earlier
+	// versions, the field may be omitted but its value isn't varied.
 	requiredFrom int
-	// fixed means that the member keeps the value of the sample, and notAdded that a sample without it does not get it.
+	// fixed keeps the sample's value. notAdded prevents adding the field to a sample that doesn't
+	// have it.
 	fixed, notAdded bool
-	// only replaces the values that the schema gives, and more adds to them.
+	// only replaces the values derived from the schema, and more adds to them.
 	only, more []value
-	// invalid contains the labels of values that are not sent, and mayReject of those that a server may refuse. "*" means all.
+	// invalid lists the labels of values that are never sent, and mayReject lists those that a
+	// server may reject. "*" means all.
 	invalid, mayReject string
-	// links contains the names of the members that refer to the same thing, and so must change together.
+	// links lists the fields that refer to the same thing, and so must change together.
 	links string
 }
 
@@ -44,7 +49,7 @@ func findRule(operation, place string) rule {
 func parse(text string) any { return rest.DecodeJSON([]byte(text)) }
 
 var rules = []rule{
-	// Members that identify an object, or that select what the request does.
+	// Fields that identify an object or select what the request does.
 	{
 		places: "TableIdentifier.name TableIdentifier.namespace TableIdentifier.namespace[] CreateNamespaceRequest.namespace " +
 			"CreateNamespaceRequest.namespace[] CreateTableRequest.name CreateViewRequest.name RegisterTableRequest.name RegisterViewRequest.name",
@@ -71,7 +76,7 @@ var rules = []rule{
 	},
 	{places: "ReportMetricsRequest.report-type SQLViewRepresentation.type", fixed: true, reason: "it selects the schema of the object"},
 
-	// Members that must match the state of the table or view.
+	// Fields that must match the state of the table or view.
 	{
 		places: "AssignUUIDUpdate.uuid AssertTableUUID.uuid AssertViewUUID.uuid AssertCurrentSchemaId.current-schema-id " +
 			"AssertLastAssignedFieldId.last-assigned-field-id AssertLastAssignedPartitionId.last-assigned-partition-id " +

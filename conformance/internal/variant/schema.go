@@ -13,7 +13,7 @@ import (
 // object is a JSON object of the spec or of a request.
 type object = map[string]any
 
-// schema is the union of all parts of the spec that describe one value.
+// schema is the merged result of all parts of the spec that describe one value.
 type schema struct {
 	keywords   object
 	properties map[string]propertySchema
@@ -22,13 +22,14 @@ type schema struct {
 	subtype string
 }
 
-// propertySchema is a property of a schema. Its place is SCHEMA.NAME, after the schema that declares it.
+// propertySchema is one property of a schema. Its place is SCHEMA.NAME, where SCHEMA is the schema
+// that declares it.
 type propertySchema struct {
 	node  any
 	place string
 }
 
-// resolve returns the target of a node's $ref, or else the node.
+// resolve returns the target of a node's $ref, or the node itself if it has none.
 func (s *Spec) resolve(node any) object {
 	ref, isRef := rest.AsObject(node)["$ref"].(string)
 	if !isRef {
@@ -41,8 +42,8 @@ func (s *Spec) resolve(node any) object {
 	return target
 }
 
-// flatten returns the schema of a value. The value selects among alternatives. Members of a schema without a name get
-// their place from the owner.
+// flatten returns the merged schema for a value, using the value to choose among alternatives.
+// Properties of an anonymous schema take their place from owner.
 func (s *Spec) flatten(node any, owner string, value any) schema {
 	result := schema{keywords: object{}, properties: map[string]propertySchema{}}
 	s.merge(&result, rest.AsObject(node), owner, value)
@@ -67,7 +68,7 @@ func (s *Spec) merge(into *schema, node object, owner string, value any) {
 	for name, property := range rest.AsObject(node["properties"]) {
 		into.properties[name] = propertySchema{property, owner + "." + name}
 	}
-	// A subtype includes its base, so the discriminator counts only once.
+	// A subtype includes its base, so follow the discriminator only once.
 	if name, ok := rest.AsObject(node["discriminator"])["propertyName"].(string); ok && into.subtype == "" {
 		into.subtype, _ = rest.AsObject(value)[name].(string)
 		if ref := rest.AsObject(rest.AsObject(node["discriminator"])["mapping"])[into.subtype]; ref != nil && into.subtype != "" {
@@ -76,7 +77,7 @@ func (s *Spec) merge(into *schema, node object, owner string, value any) {
 	}
 }
 
-// fits reports whether a value has the type, the constants and the required members of an alternative.
+// fits reports whether a value matches an alternative's type, constants and required properties.
 func (s *Spec) fits(alternative schema, value any) bool {
 	if !alternative.allows(value) {
 		return false
@@ -93,7 +94,7 @@ func (s *Spec) fits(alternative schema, value any) bool {
 	return true
 }
 
-// allows reports whether a value matches the keywords type, const and enum.
+// allows reports whether a value satisfies the type, const and enum keywords.
 func (s schema) allows(value any) bool {
 	var types []any
 	switch value.(type) {
@@ -117,7 +118,7 @@ func (s schema) allows(value any) bool {
 	return s.keywords["type"] == nil || slices.Contains(types, s.keywords["type"])
 }
 
-// requestSchema describes the parameters and the body of an operation as the members of one object.
+// requestSchema describes an operation's body and parameters as the properties of a single object.
 func (s *Spec) requestSchema(operation string) (request schema) {
 	request = schema{properties: map[string]propertySchema{}, required: []any{Body, Query, Header}}
 	for _, item := range rest.AsObject(s.document["paths"]) {

@@ -11,23 +11,24 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 )
 
-// value is a value to send. Its label is a part of findings and baselines, so it has no digits.
+// value is a value to send. Its label appears in findings and baselines, so it must not contain
+// digits.
 type value struct {
 	label string
 	json  any
 }
 
 const (
-	// firstInexactFloat is the smallest integer that changes if a server reads it as a floating-point number.
+	// firstInexactFloat is the smallest positive integer that a float64 can't represent.
 	firstInexactFloat = 1<<53 + 1
-	// unicodeText has characters of two, three and four bytes.
+	// unicodeText contains two-, three- and four-byte UTF-8 characters.
 	unicodeText     = "grün 雪 🧊"
 	punctuationText = `Conform.a-b/c d'e%"`
 )
 
 func number(n int64) json.Number { return json.Number(strconv.FormatInt(n, 10)) }
 
-// boundaries returns the values of an enum, or else the boundary values of a type.
+// boundaries returns all values of an enum, or the boundary values of any other type.
 func (s *Spec) boundaries(of schema, isOptional bool) (values []value) {
 	if of.keywords["const"] != nil {
 		return nil
@@ -55,7 +56,8 @@ func (s *Spec) boundaries(of schema, isOptional bool) (values []value) {
 	return nil
 }
 
-// integerBoundaries has no negative numbers, because nearly all integers of the spec are IDs, counts or sizes.
+// integerBoundaries leaves out negative numbers, because nearly all of the spec's integers are IDs,
+// counts or sizes.
 func integerBoundaries(of schema) []value {
 	lowest, highest := value{"zero", number(0)}, value{"max", number(math.MaxInt32)}
 	if of.keywords["format"] == "int64" {
@@ -72,7 +74,8 @@ func integerBoundaries(of schema) []value {
 	return []value{highest, lowest}
 }
 
-// stringBoundaries has no empty text for a required member, because such members are names, keys and paths.
+// stringBoundaries leaves out the empty string for required fields, because those are names, keys
+// and paths.
 func stringBoundaries(of schema, isOptional bool) []value {
 	switch {
 	case of.keywords["format"] == "byte":
@@ -87,7 +90,8 @@ func stringBoundaries(of schema, isOptional bool) []value {
 	return values
 }
 
-// selections returns lists of the values of an enum: each value alone, and all together.
+// selections returns the lists to send for an array of enum values: each value alone, and all of
+// them together.
 func selections(items schema) (values []value) {
 	enum := rest.AsList(items.keywords["enum"])
 	for _, element := range enum {
@@ -99,10 +103,10 @@ func selections(items schema) (values []value) {
 	return values
 }
 
-// entry is a further entry for a map of strings.
+// entry is an extra entry to add to a string map.
 type entry struct{ label, key, text string }
 
-// entries have keys that begin with "conform.", because servers reserve some other keys.
+// entries use keys that start with "conform.", because servers reserve some other keys.
 var entries = []entry{
 	{"unicode-entry", "conform." + unicodeText, unicodeText},
 	{"empty-entry", "conform.empty", ""},

@@ -1,9 +1,11 @@
-// Package variant derives valid variants of a request from the REST spec: the request without each optional member or
-// parameter, with each value of an enum, and with the boundary values of each type. A new member or value in the spec
-// thus gives new variants. The table in rules.go has the limits that only the text of the specifications states.
+// Package variant derives valid variants of a request from the REST spec: omitting each optional
+// field or parameter, and using each enum value and each type's boundary values. New fields and
+// values in the spec therefore produce new variants automatically. Start with [Spec.Derive]; the
+// table in rules.go holds the restrictions that the specs state only in prose.
 //
-// Clients differ in what they send, so a server must accept each variant, and must return each value as it was sent.
-// Package catalog sends each variant to a new table or view, and lets it fail only for its own difference.
+// Clients differ in what they send, so a server must accept every variant and return each value as
+// it was sent. Package catalog sends each variant to a new table or view, and fails it only for
+// problems that its own change causes.
 package variant
 
 import (
@@ -20,7 +22,7 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 )
 
-// The members of a request. Query and Header contain the parameters by their names.
+// The top-level keys of a request. Query and Header map parameter names to values.
 const (
 	Body   = "body"
 	Query  = "query"
@@ -30,7 +32,7 @@ const (
 // Spec is an OpenAPI spec. It is safe for concurrent use.
 type Spec struct{ document object }
 
-// Load parses a spec in YAML.
+// Load parses a YAML OpenAPI document.
 func Load(document []byte) (*Spec, error) {
 	s := &Spec{}
 	if err := yaml.Unmarshal(document, &s.document); err != nil {
@@ -44,32 +46,33 @@ type Sample struct {
 	Operation string
 	// Format is the format version of the table.
 	Format int
-	// Request has the members Body, Query and Header. Its numbers have the type json.Number.
+	// Request has the keys Body, Query and Header. Its numbers are json.Number values.
 	Request map[string]any
 }
 
-// Variant is a change of one member or parameter of a sample.
+// Variant is a change to one field or parameter of a sample.
 type Variant struct {
-	// Subtype is the action of the update or the type of the requirement that contains the member, or "".
+	// Subtype is the update action or requirement type that contains the field, if any.
 	Subtype string
-	// Member is the path of the member below its update, its requirement or the body, such as snapshot.summary.
+	// Member is the field's path within its update, its requirement or the body, such as
+	// snapshot.summary.
 	Member string
-	// Place names the member in the spec, such as Snapshot.summary or query.pageSize.
+	// Place identifies the field in the spec, such as Snapshot.summary or query.pageSize.
 	Place string
-	// Label names the new value, such as "max". It is "" if the variant omits the member.
+	// Label names the new value, such as "max". It is empty if the variant omits the field.
 	Label string
 	// Value is the new value.
 	Value any
-	// Refusable is true if a server may refuse the variant.
+	// Refusable is true if a server may reject the variant.
 	Refusable bool
 
-	path     []string // from the request to the member; indexes are decimal
+	path     []string // from the request root to the field; indexes are decimal
 	replaced any
 	entryKey string   // the key of the map entry that the variant adds, or ""
-	links    []string // the names of the members that refer to the same thing
+	links    []string // fields that refer to the same thing
 }
 
-// Omits reports whether the variant removes a member.
+// Omits reports whether the variant removes a field.
 func (v Variant) Omits() bool { return v.Label == "" }
 
 // ID identifies the variant in users' baselines, so neither its form nor the labels may change.
@@ -88,8 +91,8 @@ func (v Variant) String() string {
 	return field + " = " + rest.Truncate(string(rest.EncodeJSON(v.Value)), maxValue)
 }
 
-// Derive returns the variants of a sample, in a fixed order. If a member occurs several times in updates of one
-// kind, only its last occurrence has variants.
+// Derive returns a sample's variants in a deterministic order. If a field occurs more than once in
+// updates of the same type, only its last occurrence is varied.
 func (s *Spec) Derive(sample Sample) []Variant {
 	w := &walker{Spec: s, Sample: sample, seen: map[[2]string]bool{}}
 	request := s.requestSchema(sample.Operation)
@@ -100,7 +103,7 @@ func (s *Spec) Derive(sample Sample) []Variant {
 	return w.variants
 }
 
-// walker visits the members of a sample together with their schemas.
+// walker traverses a sample together with its schema.
 type walker struct {
 	*Spec
 	Sample
@@ -112,7 +115,7 @@ func (v Variant) child(step, field, place string) Variant {
 	return Variant{Subtype: v.Subtype, Member: strings.Trim(v.Member+"."+field, "."), Place: place, path: append(slices.Clone(v.path), step)}
 }
 
-// visitChildren visits the members of an object, or the elements of a list.
+// visitChildren visits an object's fields or a list's elements.
 func (w *walker) visitChildren(at Variant, of schema, current any) {
 	for i, element := range slices.Backward(rest.AsList(current)) {
 		child := at.child(strconv.Itoa(i), "", at.Place+"[]")
@@ -130,14 +133,15 @@ func (w *walker) visitChildren(at Variant, of schema, current any) {
 		w.visit(at.child(name, name, m.place), m.node, fields[name], !slices.Contains(of.required, any(name)))
 	}
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
-		// Each value of a map can match another alternative.
+		// Each map value may match a different alternative.
 		if _, isDeclared := of.properties[name]; !isDeclared && rest.AsObject(fields[name]) != nil {
 			w.visit(at.child(name, name, at.Place+"[]"), of.keywords["additionalProperties"], fields[name], false)
 		}
 	}
 }
 
-// visit adds the variants of a member and of its parts. The current value is nil if the sample lacks the member.
+// visit adds the variants of a field and its children. current is nil if the sample doesn't have
+// the field.
 func (w *walker) visit(at Variant, node, current any, isOptional bool) {
 	of := w.flatten(node, at.Place, current)
 	if key := [2]string{at.Subtype, at.Place}; !w.seen[key] {
@@ -176,7 +180,7 @@ func (w *walker) vary(at Variant, of schema, current any, isOptional bool) {
 	}
 }
 
-// Apply changes a request that has the structure of the sample.
+// Apply applies the variant to a request, which must have the same structure as the sample.
 func (v Variant) Apply(request map[string]any) {
 	v.Relink(request)
 	v.applyAt(request, v.path)
@@ -184,7 +188,7 @@ func (v Variant) Apply(request map[string]any) {
 
 func (v Variant) applyAt(parent any, path []string) any {
 	if len(path) == 0 {
-		return rest.DecodeJSON(rest.EncodeJSON(v.Value)) // a copy, because other requests use the value too
+		return rest.DecodeJSON(rest.EncodeJSON(v.Value)) // copy, since other requests share the value
 	}
 	if list, ok := parent.([]any); ok {
 		if i, err := strconv.Atoi(path[0]); err == nil && i < len(list) {
@@ -202,8 +206,8 @@ func (v Variant) applyAt(parent any, path []string) any {
 	return fields
 }
 
-// Relink changes the other members that refer to the changed value, such as the snapshot ID of a branch. Call it for
-// the requests that prepare the sample.
+// Relink updates other fields that refer to the changed value, such as a branch's snapshot ID. Call
+// it on the sample's setup requests.
 func (v Variant) Relink(request any) {
 	for _, element := range rest.AsList(request) {
 		v.Relink(element)
@@ -217,7 +221,7 @@ func (v Variant) Relink(request any) {
 	}
 }
 
-// replace replaces the old value in a member, in the elements of a list or in the keys of a map.
+// replace substitutes the new value for the old one in a scalar, a list's elements or a map's keys.
 func (v Variant) replace(current any) any {
 	switch current := current.(type) {
 	case []any:
@@ -239,7 +243,7 @@ func (v Variant) replace(current any) any {
 	return current
 }
 
-// Combine groups variants that change different members, so that one request can test a whole group.
+// Combine groups variants that change different fields, so that one request can test a whole group.
 func Combine(variants []Variant) (groups [][]Variant) {
 	for _, v := range variants {
 		i := slices.IndexFunc(groups, func(group []Variant) bool { return !slices.ContainsFunc(group, v.conflicts) })
@@ -251,8 +255,8 @@ func Combine(variants []Variant) (groups [][]Variant) {
 	return groups
 }
 
-// conflicts reports whether one variant would hide or undo the other. An empty list or map has a group only with its
-// like, because it can take away the effect of other members.
+// conflicts reports whether one variant would hide or undo the other. Empty values are grouped only
+// with each other, because an empty list or map can cancel the effect of other fields.
 func (v Variant) conflicts(other Variant) bool {
 	n := min(len(v.path), len(other.path))
 	return slices.Equal(v.path[:n], other.path[:n]) || v.isEmpty() != other.isEmpty() || len(v.links) > 0 && slices.Equal(v.links, other.links)

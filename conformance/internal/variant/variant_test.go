@@ -15,7 +15,7 @@ const commit = `{"query":{},"header":{},"body":{"requirements":[{"type":"assert-
 		"summary":{"operation":"append"}}},
 	{"action":"set-snapshot-ref","ref-name":"main","type":"branch","snapshot-id":2}]}}`
 
-// derive returns the variants of commit by their subtype, member and label.
+// derive returns the variants of commit, keyed by subtype, field and label.
 func derive(t *testing.T, document string, format int) map[string]Variant {
 	t.Helper()
 	s, err := Load([]byte(document))
@@ -56,7 +56,8 @@ func TestDerive(t *testing.T) {
 	}
 }
 
-// A changed ID also changes in the members that refer to it, and other members with the same number stay.
+// Changing an ID also changes the fields that refer to it, but not unrelated fields with the same
+// number.
 func TestApplyKeepsReferences(t *testing.T) {
 	t.Parallel()
 	request := rest.AsObject(parse(commit))
@@ -68,7 +69,7 @@ func TestApplyKeepsReferences(t *testing.T) {
 	}
 }
 
-// A new member or value in the spec gives variants without new code.
+// New fields and values in the spec produce variants without any code changes.
 func TestSpecUpdate(t *testing.T) {
 	t.Parallel()
 	s, err := Load(spec.Document())
@@ -103,7 +104,8 @@ func TestSpecUpdate(t *testing.T) {
 	}
 }
 
-// Each rule has a reason, and names members that the spec has. So a spec update cannot silently disable a rule.
+// Every rule must have a reason and name fields that exist, so that a spec update can't silently
+// disable it.
 func TestRules(t *testing.T) {
 	t.Parallel()
 	s, err := Load(spec.Document())

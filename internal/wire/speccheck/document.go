@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Member returns the object at a path in a JSON value, or nil.
+// Member returns the object at the given path in a JSON value, or nil if there is none.
 func Member(value any, names ...string) Object {
 	object, _ := value.(Object)
 	for _, name := range names {
@@ -16,7 +16,7 @@ func Member(value any, names ...string) Object {
 	return object
 }
 
-// Walk calls visit for each object in a JSON value, after the objects that it contains.
+// Walk calls visit for each object in a JSON value, children first.
 func Walk(value any, visit func(Object)) {
 	switch value := value.(type) {
 	case Object:
@@ -31,8 +31,8 @@ func Walk(value any, visit func(Object)) {
 	}
 }
 
-// AllowNullSnapshotID is a correction for [New]. The table spec allows null as the current snapshot of an empty table,
-// and the Java library writes it in format 3.
+// AllowNullSnapshotID is a correction for [New] that makes current-snapshot-id nullable. The table
+// spec allows null for an empty table, and the Java library writes it in v3.
 func AllowNullSnapshotID(spec Object) {
 	Member(spec, "components", "schemas", "TableMetadata", "properties", "current-snapshot-id")["nullable"] = true
 }
@@ -42,7 +42,7 @@ func refOf(node any) string {
 	return ref
 }
 
-// resolve returns the target of a node's $ref, or else the node.
+// resolve returns the target of a node's $ref, or the node itself if it has none.
 func resolve(document Object, node any) Object {
 	if ref := refOf(node); ref != "" {
 		return Member(document, strings.Split(ref, "/")[1:]...)
@@ -50,12 +50,14 @@ func resolve(document Object, node any) Object {
 	return Member(node)
 }
 
-// toJSONSchema replaces the keywords that mean something else in the spec than in JSON Schema.
+// toJSONSchema rewrites the keywords whose meaning differs between the OpenAPI spec and JSON
+// Schema.
 func toJSONSchema(document Object) {
 	Walk(document, convertKeywords)
 	schemas := Member(document, "components", "schemas")
-	// A subtype gets a copy of its base. A base with a discriminator is about to refer to its subtypes, and a base without
-	// additional properties would refuse the subtype's own, such as the status of a failed plan.
+	// Inline a copy of the base into each subtype. A base with a discriminator is about to refer to
+	// its subtypes, which would create a cycle, and a base that forbids additional properties would
+	// reject the subtype's own, such as a failed plan's status.
 	for _, schema := range schemas {
 		parts, _ := Member(schema)["allOf"].([]any)
 		for i, part := range parts {
@@ -72,7 +74,7 @@ func toJSONSchema(document Object) {
 }
 
 func convertKeywords(node Object) {
-	// The alternatives of the spec's oneOf overlap: 1 is both an integer and a long.
+	// The spec's oneOf alternatives overlap: 1 is both an integer and a long.
 	if alternatives, ok := node["oneOf"]; ok {
 		node["anyOf"] = alternatives
 		delete(node, "oneOf")
@@ -94,7 +96,8 @@ func convertKeywords(node Object) {
 	}
 }
 
-// convertDiscriminator lets the value of a discriminator select the schema that an object must match.
+// convertDiscriminator replaces a discriminator with if/then rules that select the schema by its
+// value.
 func convertDiscriminator(node Object) {
 	name, ok := Member(node, "discriminator")["propertyName"].(string)
 	if !ok {
@@ -104,7 +107,7 @@ func convertDiscriminator(node Object) {
 		return Object{"type": "object", "required": []any{name}, "properties": Object{name: Object{"enum": values}}}
 	}
 	mapping := Member(node, "discriminator", "mapping")
-	clear(node) // the selected schema has all rules
+	clear(node) // the selected schema includes all of the base's rules
 	var values []any
 	for _, value := range slices.Sorted(maps.Keys(mapping)) {
 		values = append(values, value)

@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// CheckRequest returns the violations of a request to an operation that [Spec.FindOperation] has returned.
+// CheckRequest returns the ways in which a request violates the spec. operationID must be a
+// non-empty result of [Spec.FindOperation].
 func (s *Spec) CheckRequest(operationID string, query url.Values, header http.Header, text []byte) (violations []Violation) {
 	op := s.operations[operationID]
 	for _, p := range op.parameters {
@@ -61,7 +62,8 @@ type parameter struct {
 	jsonType, schema string
 }
 
-// parse converts a text to the parameter's type. An invalid text stays a string, which the schema then refuses.
+// parse converts text to the parameter's type. Invalid text stays a string, which the schema then
+// rejects.
 func (p parameter) parse(text string) any {
 	switch p.jsonType {
 	case "integer":

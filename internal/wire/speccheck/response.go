@@ -7,8 +7,8 @@ import (
 	"strconv"
 )
 
-// CheckResponse returns the violations of a complete response to an operation. For an unknown operationId, it expects
-// an error in Iceberg's format.
+// CheckResponse returns the ways in which a complete response violates the spec. For an unknown
+// operationID, it expects an error in Iceberg's format.
 func (s *Spec) CheckResponse(operationID string, status int, header http.Header, text []byte) []Violation {
 	op := s.operations[operationID]
 	if op == nil {
@@ -35,7 +35,7 @@ func (s *Spec) CheckResponse(operationID string, status int, header http.Header,
 	case mediaType(header) != jsonType && (status == http.StatusBadRequest || !exact):
 		capSeverity(violations, Tolerated)
 	case status >= http.StatusInternalServerError:
-		capSeverity(violations, Minor) // the error page of a web server is no second fault, besides the 5xx
+		capSeverity(violations, Minor) // don't count a web server's error page as a second bug
 	}
 	return violations
 }
@@ -45,7 +45,8 @@ func (s *Spec) checkContent(ref string, status int, header http.Header, text []b
 	if body == nil {
 		return violation("body", notJSON)
 	}
-	// Some operations declare errors without the wrapper, but the clients need it. Both forms are accepted there.
+	// Some operations declare errors without the "error" wrapper, but clients need it, so accept
+	// both forms there.
 	if ref == bareError && Member(body, "error") != nil {
 		ref = wrappedError
 	}
@@ -56,7 +57,8 @@ func (s *Spec) checkContent(ref string, status int, header http.Header, text []b
 	return violations
 }
 
-// checkBody validates a body. If null in optional members is its only fault, the violations are minor.
+// checkBody validates a body. If its only problem is null in optional fields, the violations are
+// minor.
 func (s *Spec) checkBody(ref string, body any) []Violation {
 	violations := s.validate(ref, body)
 	if len(violations) == 0 {
@@ -72,7 +74,6 @@ func (s *Spec) checkBody(ref string, body any) []Violation {
 	return violations
 }
 
-// capSeverity limits the severity of violations.
 func capSeverity(violations []Violation, limit Severity) {
 	for i := range violations {
 		violations[i].Severity = min(violations[i].Severity, limit)

@@ -11,12 +11,12 @@ type route struct {
 	op       *operation
 }
 
-// addRoutes adds the path of an operation, with and without the prefix.
+// addRoutes registers an operation's path, with and without the {prefix} segment.
 func (s *Spec) addRoutes(path string, op *operation) {
 	for _, template := range []string{path, strings.Replace(path, "/{prefix}", "", 1)} {
 		s.routes = append(s.routes, route{strings.Split(template, "/"), op})
 	}
-	// The brace of a parameter sorts after all letters.
+	// "{" sorts after all letters, so literal segments take precedence over parameters.
 	slices.SortFunc(s.routes, func(a, b route) int { return slices.Compare(a.segments, b.segments) })
 }
 

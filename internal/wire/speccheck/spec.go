@@ -1,7 +1,8 @@
-// Package speccheck compares requests and responses with Iceberg's spec. The conformance suites use it for the responses
-// of any server, and the project's tests for all their traffic.
+// Package speccheck validates requests and responses against the Iceberg REST spec. The conformance
+// suites use it on any server's responses, and the project's tests use it on all of their traffic.
+// Start with [New], [Spec.CheckRequest] and [Spec.CheckResponse].
 //
-// It shares no code with the generator or the runtime, so that it can find their faults.
+// It shares no code with the generator or the runtime, so that it can catch their bugs.
 package speccheck
 
 import (
@@ -23,17 +24,17 @@ const (
 	jsonType     = "application/json"
 )
 
-// Object is a JSON object of the spec.
+// Object is a decoded JSON object.
 type Object = map[string]any
 
-// Spec contains the operations and the compiled schemas of the spec. It is safe for concurrent use.
+// Spec holds the spec's operations and compiled schemas. It is safe for concurrent use.
 type Spec struct {
 	operations map[string]*operation         // by operationId
 	routes     []route                       // fixed segments come before parameters
 	schemas    map[string]*jsonschema.Schema // by reference
 }
 
-// operation refers to its schemas by their keys in Spec.schemas. The reference "" means no body.
+// operation refers to its schemas by their keys in Spec.schemas. An empty key means no body.
 type operation struct {
 	id, method     string
 	parameters     []parameter
@@ -42,7 +43,7 @@ type operation struct {
 	responses      map[string]string // by status, such as 200 or 5XX
 }
 
-// New compiles the spec of package spec, after the corrections have changed it.
+// New compiles the document embedded in package spec, after applying the corrections to it.
 func New(corrections ...func(spec Object)) (*Spec, error) {
 	l := loader{compiler: jsonschema.NewCompiler(), schemas: map[string]*jsonschema.Schema{}}
 	if err := yaml.Unmarshal(spec.Document(), &l.document); err != nil {
@@ -92,7 +93,8 @@ func (l *loader) operation(id, path, method string) *operation {
 	return op
 }
 
-// parameters returns the query and header parameters of a path or an operation. Path parameters may be any string.
+// parameters returns the query and header parameters of a path or operation. Path parameters are
+// skipped, since they may be any string.
 func (l *loader) parameters(owner Object, ownerRef string) (parameters []parameter) {
 	list, _ := owner["parameters"].([]any)
 	for i, entry := range list {
@@ -107,7 +109,7 @@ func (l *loader) parameters(owner Object, ownerRef string) (parameters []paramet
 	return parameters
 }
 
-// compile adds the schema of a reference to l.schemas, and returns the reference.
+// compile compiles the schema at ref into l.schemas and returns ref.
 func (l *loader) compile(ref string) string {
 	if ref != "" && l.err == nil {
 		if l.schemas[ref], l.err = l.compiler.Compile(documentURL + ref); l.err != nil {

@@ -18,22 +18,24 @@ import (
 
 // Violation is a difference between a request or response and the spec.
 type Violation struct {
-	// Place is a JSON pointer, "body", "status", "Content-Type", or a parameter such as "query pageSize".
+	// Place is a JSON pointer, "body", "status", "Content-Type", or a parameter such as "query
+	// pageSize".
 	Place string
-	// Reason may quote a value of the request or response, which can be secret.
+	// Reason may quote a value from the request or response, which could be secret.
 	Reason   string
 	Severity Severity
 	// Rule is the reason without such values.
 	Rule string
 }
 
-// Severity ranks violations by their harm for clients.
+// Severity ranks violations by their impact on clients.
 type Severity int
 
 const (
-	// Tolerated is for errors that any gateway may cause: an undeclared status, or a page that is not JSON.
+	// Tolerated is for errors that any gateway may cause: an undeclared status or a non-JSON error
+	// page.
 	Tolerated Severity = iota
-	// Minor is for violations that clients usually accept, such as null in an optional member.
+	// Minor is for violations that clients usually accept, such as null in an optional field.
 	Minor
 	// Serious is for all other violations.
 	Serious
@@ -49,7 +51,7 @@ func violation(place, reason string) []Violation {
 	return []Violation{{place, reason, Serious, reason}}
 }
 
-// decode returns a JSON value with exact numbers, or nil.
+// decode parses JSON without losing numeric precision. It returns nil if text is invalid.
 func decode(text []byte) any {
 	value, _ := jsonschema.UnmarshalJSON(bytes.NewReader(text))
 	return value
@@ -81,7 +83,7 @@ func (s *Spec) validate(ref string, body any) (violations []Violation) {
 			pointer += "/" + jsonread.EscapePointerToken(name)
 		}
 		if additional, ok := cause.ErrorKind.(*kind.AdditionalProperties); ok {
-			slices.Sort(additional.Properties) // equal violations need equal texts
+			slices.Sort(additional.Properties) // keep the message deterministic
 		}
 		if required, ok := cause.ErrorKind.(*kind.Required); ok {
 			for _, name := range required.Missing {
@@ -99,7 +101,8 @@ func (s *Spec) validate(ref string, body any) (violations []Violation) {
 	return violations
 }
 
-// rootCauses returns the innermost errors. Of an anyOf, it follows only the alternative that fits best.
+// rootCauses returns the innermost errors. For an anyOf, it follows only the best-matching
+// alternative.
 func rootCauses(err *jsonschema.ValidationError) []*jsonschema.ValidationError {
 	if len(err.Causes) == 0 {
 		return []*jsonschema.ValidationError{err}
@@ -111,7 +114,7 @@ func rootCauses(err *jsonschema.ValidationError) []*jsonschema.ValidationError {
 	if _, ok := err.ErrorKind.(*kind.AnyOf); !ok {
 		return slices.Concat(groups...)
 	}
-	// An alternative with another JSON type or another constant is not the one that the server meant.
+	// An alternative with a different JSON type or constant is not the one that the sender meant.
 	countMismatches := func(causes []*jsonschema.ValidationError) (n int) {
 		for _, cause := range causes {
 			depth := len(cause.InstanceLocation) - len(err.InstanceLocation)
