@@ -19,18 +19,18 @@ type trial[T any] struct {
 	id string
 	// label describes the input in findings.
 	label string
-	// refusable is true if a server may refuse the input.
-	refusable bool
+	// mayReject is true if a conforming server may reject the input.
+	mayReject bool
 }
 
-// attempt is the result of a part of a case.
+// attempt is the result of running one part of a case in isolation.
 type attempt struct {
 	runner.Result
 	err   error
 	calls []rest.Call
 }
 
-// try runs a part of the case, and returns its problem instead of ending the case.
+// try runs part of the case and returns its result without ending the case.
 func (r *caseRun) try(part func()) attempt {
 	earlier := slices.Clone(r.Calls)
 	part()
@@ -39,20 +39,21 @@ func (r *caseRun) try(part func()) attempt {
 	return a
 }
 
-// endWith ends the case with the requests of an attempt, so that the report repeats only these.
+// endWith ends the case with err, keeping only the attempt's requests for the report.
 func (r *caseRun) endWith(a attempt, err error) {
 	r.Calls = a.calls
 	r.end(err)
 }
 
-// isRefusal reports whether the server has responded with 4xx, or has stated that it lacks a feature.
-func (a attempt) isRefusal() bool {
+// isRejection reports whether the server returned a 4xx or said that it doesn't support a feature.
+func (a attempt) isRejection() bool {
 	isClientError := func(symptom string) bool { return strings.HasPrefix(symptom, "4") || symptom == "501" }
 	return a.Status == runner.Skipped || a.Harm == runner.RefusedRequest && slices.ContainsFunc(a.Symptoms, isClientError)
 }
 
 var (
-	// entryName matches the beginning of a pointer into a map. Variants rename its entries, so only their members are compared.
+	// entryName matches a pointer up to the key of a ref or property. Variants rename those keys,
+	// so symptoms are compared without them.
 	entryName = regexp.MustCompile(`^(` + runner.At + `/(?:refs|properties))/[^/]*`)
 	// entryPointer matches the pointer of the refs, the properties, or one of their entries.
 	entryPointer = regexp.MustCompile(`^(/refs|/properties)(/[^/]*)?$`)
@@ -67,8 +68,9 @@ func (a attempt) incompleteMap() string {
 	return ""
 }
 
-// repeats reports whether the failure of the control explains the problem of the attempt.
-func (a attempt) repeats(control attempt) bool {
+// explainedBy reports whether the attempt's failure is already accounted for by the failure of the
+// control, which is the same request without the input under test.
+func (a attempt) explainedBy(control attempt) bool {
 	lacking := control.incompleteMap()
 	switch {
 	case a.err == nil || control.err == nil, lacking == "" && a.incompleteMap() != "":
@@ -76,21 +78,26 @@ func (a attempt) repeats(control attempt) bool {
 	case a.Status != runner.Fail:
 		return true
 	case a.Harm == runner.RefusedRequest && control.Harm == runner.RefusedRequest:
-		// A control with an optional feature describes the same refusal with fewer symptoms.
+		// A control that uses an optional feature reports the same rejection with fewer symptoms.
 		return !slices.ContainsFunc(control.Symptoms, func(symptom string) bool { return !slices.Contains(a.Symptoms, symptom) })
 	}
 	return a.Harm.Rank() <= control.Harm.Rank() && !slices.ContainsFunc(a.Symptoms, func(symptom string) bool {
 		if lacking != "" && strings.HasPrefix(symptom, runner.At+lacking) {
-			return false // a server that loses the entry of the control cannot show anything about other entries
+			// If the server loses the control's entry, failures of other entries tell us nothing
+			// new.
+			return false
 		}
 		place := entryName.ReplaceAllString(symptom, "$1")
 		return !slices.ContainsFunc(control.Symptoms, func(known string) bool { return entryName.ReplaceAllString(known, "$1") == place })
 	})
 }
 
-// testGroups tests each group of inputs with one call of test, to save requests. If a group has a problem, it calls
-// test without inputs to make sure that they are the cause, and then with each input alone. Only these results count.
-// The case with the name controlCase reports a failure without inputs. Inputs that fail in the same way stay unjudged.
+// testGroups calls test once per group of inputs, to save requests. If a group fails, it runs a
+// control (test with no inputs) to confirm that the inputs are the cause, and then tries each input
+// alone; only those individual results count.
+//
+// A failing control is reported by the case named controlCase. Inputs that fail in the same way as
+// the control count as untested.
 func testGroups[T any](r *caseRun, controlCase string, groups [][]trial[T], test func(inputs []T)) {
 	if r.Err != nil {
 		return
@@ -106,7 +113,7 @@ func testGroups[T any](r *caseRun, controlCase string, groups [][]trial[T], test
 	control := sync.OnceValue(func() attempt {
 		c := run()
 		if c.Status == runner.Fail {
-			r.log.update(controlCase, func(log *caseLog) { log.isDue, log.controls = true, append(log.controls, c) })
+			r.log.update(controlCase, func(log *caseLog) { log.mustRun, log.controls = true, append(log.controls, c) })
 		}
 		return c
 	})
@@ -123,21 +130,21 @@ func testGroups[T any](r *caseRun, controlCase string, groups [][]trial[T], test
 		}
 		for _, t := range group {
 			alone := together
-			if len(group) > 1 && !together.repeats(c) {
+			if len(group) > 1 && !together.explainedBy(c) {
 				alone = run(t)
 			}
-			if alone.repeats(c) {
+			if alone.explainedBy(c) {
 				results.unjudged = append(results.unjudged, t.id)
 			} else {
 				results.labels[t.id] = t.label
-				results.add(t.id, t.refusable, alone)
+				results.add(t.id, t.mayReject, alone)
 			}
 		}
 	}
 	results.conclude(r, controlCase)
 }
 
-// reportControls ends the case with the worst of the failed controls, and with the symptoms of all.
+// reportControls ends the case with the worst failed control and the symptoms of all of them.
 func (r *caseRun) reportControls(failed []attempt) {
 	worst := slices.MaxFunc(failed, func(a, b attempt) int { return cmp.Or(a.Compare(b.Result), slices.Compare(a.Symptoms, b.Symptoms)) })
 	outcome := worst.Harm.Failf("%s", worst.Finding).At(worst.Level).WithMarkOf(worst.Result)
@@ -147,17 +154,18 @@ func (r *caseRun) reportControls(failed []attempt) {
 	r.endWith(worst, outcome)
 }
 
-// trialResults collects the results of single inputs.
+// trialResults accumulates the results of individual inputs.
 type trialResults struct {
-	passed                    int
-	refused, failed, unjudged []string          // the IDs of inputs
-	labels                    map[string]string // by ID
-	// worst is the failure with the highest level and the worst harm. It is the first one in failed.
+	passed                     int
+	rejected, failed, unjudged []string          // input IDs
+	labels                     map[string]string // by ID
+	// worst is the failure with the highest level and the greatest harm. Its ID comes first in
+	// failed.
 	worst, inconclusive attempt
 }
 
-func (t *trialResults) add(id string, refusable bool, a attempt) {
-	if refusable && a.Harm == runner.RefusedRequest {
+func (t *trialResults) add(id string, mayReject bool, a attempt) {
+	if mayReject && a.Harm == runner.RefusedRequest {
 		a.Finding = "the server may reject this, but only with a 4xx: " + a.Finding
 		if !slices.Contains(a.Symptoms, "500") {
 			a.Level = quality
@@ -166,8 +174,8 @@ func (t *trialResults) add(id string, refusable bool, a attempt) {
 	switch {
 	case a.err == nil:
 		t.passed++
-	case a.Status == runner.Skipped, refusable && a.isRefusal():
-		t.refused = append(t.refused, id)
+	case a.Status == runner.Skipped, mayReject && a.isRejection():
+		t.rejected = append(t.rejected, id)
 	case a.Status != runner.Fail:
 		t.inconclusive = a
 	case a.Level.Rank() > t.worst.Level.Rank(), a.Level == t.worst.Level && a.Harm.Rank() > t.worst.Harm.Rank():
@@ -178,7 +186,7 @@ func (t *trialResults) add(id string, refusable bool, a attempt) {
 }
 
 func (t *trialResults) conclude(r *caseRun, controlCase string) {
-	refused, untested := t.describe(t.refused), slices.Concat(t.refused, t.unjudged)
+	rejected, untested := t.describe(t.rejected), slices.Concat(t.rejected, t.unjudged)
 	switch {
 	case t.inconclusive.err != nil && t.worst.Level != should:
 		r.endWith(t.inconclusive, t.inconclusive.err)
@@ -197,9 +205,9 @@ func (t *trialResults) conclude(r *caseRun, controlCase string) {
 	case t.passed == 0 && t.unjudged != nil:
 		r.end(runner.Repeatsf("the unmodified request also failed; see %s", controlCase))
 	case t.passed == 0:
-		r.skipf("the server does not support %s", refused)
-	case t.refused != nil:
-		r.end(runner.Passf("the server does not support %s (the spec allows this)", refused).Except(untested...))
+		r.skipf("the server does not support %s", rejected)
+	case t.rejected != nil:
+		r.end(runner.Passf("the server does not support %s (the spec allows this)", rejected).Except(untested...))
 	case t.passed > 1 || untested != nil:
 		r.end(runner.Passf("").Except(untested...))
 	}

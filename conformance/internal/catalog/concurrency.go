@@ -12,7 +12,8 @@ import (
 	"github.com/onceberg/onceberg/internal/wait"
 )
 
-// rounds is the number of times that a case sends concurrent requests, because a race can need several attempts.
+// rounds is how many times a case repeats its concurrent requests, since a race may not show up on
+// the first try.
 const rounds = 4
 
 const concurrencySource = tableSpec + "Optimistic Concurrency"
@@ -24,7 +25,7 @@ var concurrencyCases = []definition{
 		func(r *caseRun) { r.testNoLostCommit(rest.Views) }),
 	newCase("updateProperties/race-properties", should, "", "no acknowledged concurrent update is lost", func(r *caseRun) {
 		name := r.newNamespaceWithProperties()
-		r.expectNoLostUpdate(func() members { return r.loadProperties(name) }, func(n int) rest.Request {
+		r.expectNoLostUpdate(func() jsonObject { return r.loadProperties(name) }, func(n int) rest.Request {
 			return propertiesRequest(name, fmt.Sprintf(`{"removals":[],"updates":{"conform.%d":"1"}}`, n))
 		})
 	}),
@@ -67,8 +68,8 @@ func (r *caseRun) sendConcurrently(newRequest func(i int) rest.Request) []rest.R
 	return r.race(0, requests...)
 }
 
-// race sends requests at the same time, or each one by a gap later than the previous one. It sends no retries: the retry
-// of an applied request could be refused.
+// race sends the requests concurrently, staggering their starts by gap. It never retries, because
+// the retry of an applied request could be rejected.
 func (r *caseRun) race(gap time.Duration, requests ...rest.Request) []rest.Response {
 	for _, q := range requests {
 		if r.end(r.RequireAdvertised(q.Operation().ID)); slices.Contains(r.routes.missingOperations(r.Session), q.Operation().ID) {
@@ -81,7 +82,7 @@ func (r *caseRun) race(gap time.Duration, requests ...rest.Request) []rest.Respo
 	for i, q := range requests {
 		running.Go(func() {
 			<-start
-			_ = wait.For(r.Ctx, time.Duration(i)*gap) // SendOnce notices an interrupt
+			_ = wait.For(r.Ctx, time.Duration(i)*gap) // SendOnce handles cancellation
 			responses[i] = r.SendOnce(q, rest.SendOptions{Note: fmt.Sprint(rest.ConcurrentNote, " ", i+1)})
 		})
 	}
@@ -93,19 +94,20 @@ func (r *caseRun) race(gap time.Duration, requests ...rest.Request) []rest.Respo
 		if got.Status == http.StatusInternalServerError || got.Field("error", "type") == "ServiceFailureException" {
 			r.noteFailure(got, "a concurrent request got a server error, so its client cannot know the outcome")
 		}
-		if !isTurnedAway(got) {
+		if !isThrottledOrDenied(got) {
 			processed++
 		}
 	}
 	r.contenders = append(r.contenders, processed)
 	if processed < 2 && r.Err == nil {
-		r.end(wait.For(r.Ctx, 3*rest.MinPause)) // a rate limit may allow the next round
+		r.end(wait.For(r.Ctx, 3*rest.MinPause)) // let a rate limit recover
 	}
 	return responses
 }
 
-// isTurnedAway reports whether the server has refused a request because of its load or the principal.
-func isTurnedAway(got rest.Response) bool { return got.IsThrottled() || got.IsCallerSpecific() }
+// isThrottledOrDenied reports whether the server rejected a request because of load or because of
+// the caller's identity.
+func isThrottledOrDenied(got rest.Response) bool { return got.IsThrottled() || got.IsCallerSpecific() }
 
 // findWinner returns the index of the only success among conflicting requests, or -1.
 func (r *caseRun) findWinner(responses []rest.Response) int {
@@ -114,7 +116,7 @@ func (r *caseRun) findWinner(responses []rest.Response) int {
 	case len(successes) > 1:
 		r.inspect(successes[1])
 		r.lostf("%d of %d conflicting requests succeeded; at most one may", len(successes), len(responses))
-	case len(successes) == 0 && !slices.ContainsFunc(responses, isTurnedAway):
+	case len(successes) == 0 && !slices.ContainsFunc(responses, isThrottledOrDenied):
 		// The clients can retry, so this is safe.
 		r.notef(quality, "none of %d conflicting requests succeeded: %v", len(responses), responses[0])
 	}
@@ -123,13 +125,14 @@ func (r *caseRun) findWinner(responses []rest.Response) int {
 
 func (r *caseRun) testNoLostCommit(k rest.Kind) {
 	o := r.newObject(k)
-	r.expectNoLostUpdate(func() members { return rest.AsObject(r.load(o)["properties"]) },
+	r.expectNoLostUpdate(func() jsonObject { return rest.AsObject(r.load(o)["properties"]) },
 		func(n int) rest.Request { return o.commitRequest("", setNumbered(n)) })
 }
 
-// expectNoLostUpdate sets different properties at the same time. The server may refuse requests, but the stored
-// properties must agree with its responses. setRequest returns the request that sets conform.N.
-func (r *caseRun) expectNoLostUpdate(load func() members, setRequest func(n int) rest.Request) {
+// expectNoLostUpdate sets distinct properties concurrently. The server may reject any of the
+// requests, but the stored properties must agree with its responses. setRequest returns the request
+// that sets conform.N.
+func (r *caseRun) expectNoLostUpdate(load func() jsonObject, setRequest func(n int) rest.Request) {
 	responses := []rest.Response{r.prepare(setRequest(0))}
 	for range rounds {
 		responses = append(responses, r.sendConcurrently(func(i int) rest.Request { return setRequest(len(responses) + i) })...)
@@ -149,7 +152,8 @@ func (r *caseRun) expectNoLostUpdate(load func() members, setRequest func(n int)
 	}
 }
 
-// raceAppends appends different snapshots to the same parent at the same time. newRequest gets a commit for each table.
+// raceAppends concurrently appends different snapshots to the same parent. newRequest receives one
+// commit per table.
 func (r *caseRun) raceAppends(newRequest func(i int, commits []any) rest.Request, tables ...*object) {
 	for round := range rounds {
 		parent := r.loadCommonSnapshot(tables)
@@ -176,7 +180,8 @@ func (r *caseRun) raceAppends(newRequest func(i int, commits []any) rest.Request
 	}
 }
 
-// loadCommonSnapshot returns the ID of the current snapshot, which must be the same in all tables.
+// loadCommonSnapshot returns the current snapshot ID, and fails the case if the tables disagree on
+// it.
 func (r *caseRun) loadCommonSnapshot(tables []*object) int64 {
 	id := asInt(r.load(tables[0])["current-snapshot-id"])
 	for _, o := range tables[1:] {

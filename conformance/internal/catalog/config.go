@@ -23,7 +23,7 @@ var configCases = []definition{
 		if got := r.send(q); got.OK() || got.Status == http.StatusBadRequest {
 			r.skipf("the server ignored the warehouse name, or expects a different format")
 		}
-		r.refuse(q, refusal{http.StatusNotFound, []string{"NoSuchWarehouseException"}, quality})
+		r.expectRejected(q, rejection{http.StatusNotFound, []string{"NoSuchWarehouseException"}, quality})
 	}),
 	newCase("listNamespaces/invalid-token", should, "response 401", "an invalid token returns 401", func(r *caseRun) {
 		if !r.Client.Target.HasCredentials() {
@@ -45,8 +45,8 @@ var (
 	pathParameter  = regexp.MustCompile(`\{[^/]+\}`)
 )
 
-// testEndpointFormat accepts unknown paths, because servers have extensions. It refuses other spellings of the spec's
-// paths, because clients compare the text.
+// testEndpointFormat accepts unknown paths, since servers may have extensions, but fails on
+// alternative spellings of the spec's paths, since clients compare endpoints as strings.
 func testEndpointFormat(r *caseRun) {
 	endpoints := asStrings(bodyOf(r.succeed(r.Client.ConfigRequest()))["endpoints"])
 	if endpoints == nil {
@@ -81,13 +81,13 @@ func testEndpointsExist(r *caseRun) {
 	}
 }
 
-// testEndpointsComplete tries the reads that clients use only if the server advertises them.
+// testEndpointsComplete probes the read operations that clients call only if they are advertised.
 func testEndpointsComplete(r *caseRun) {
 	o := r.newObject(rest.Tables)
-	r.OnResponse = nil // the responses of a router belong to no operation
+	r.OnResponse = nil // don't check a router's responses against operation schemas
 	for _, q := range []rest.Request{head(rest.NamespacePath(o.namespace)), head(o.path()), rest.Get(rest.Views.Path(o.namespace))} {
 		if op := q.Operation(); !r.Client.Advertises(op) {
-			// Routers respond to HEAD with the 200 of GET, also without a handler.
+			// Only a 204 counts for HEAD: without a HEAD handler, routers return GET's 200.
 			if got := r.Send(q, rest.SendOptions{}); got.Status == http.StatusNoContent || bodyOf(got)["identifiers"] != nil {
 				r.failf("%s worked, but is not advertised in /v1/config, so clients won't call it", op.ID)
 			}
@@ -95,23 +95,25 @@ func testEndpointsComplete(r *caseRun) {
 	}
 }
 
-// routeProbe contains the operations for which the server has no handler.
+// routeProbe discovers which operations the server has no handler for.
 type routeProbe struct {
 	once    sync.Once
 	missing []string
-	calls   []rest.Call // to these operations
-	err     error       // of the first request without a response
+	calls   []rest.Call // requests to the missing operations
+	err     error       // from the first request that got no response
 }
 
-// missingOperations returns the operations that the run may call, but the server lacks. The first call of a run sends
-// a request to each operation, for a missing namespace or with an incomplete body.
+// missingOperations returns the operations that the run is allowed to call but the server doesn't
+// implement. The first call probes each operation with a nonexistent namespace or an incomplete
+// body.
 func (p *routeProbe) missingOperations(s *runner.Session) []string {
 	p.once.Do(func() { s.WithChild("routes", p.probe) })
 	return p.missing
 }
 
-// refusesWholly reports whether a response has the error type that the spec shows for an operation that the server lacks.
-func refusesWholly(got rest.Response) bool {
+// isUnsupportedOperation reports whether got has the error type that the spec's example uses for an
+// unimplemented operation.
+func isUnsupportedOperation(got rest.Response) bool {
 	return got.ErrorType() == "UnsupportedOperationException"
 }
 
@@ -123,7 +125,8 @@ func (p *routeProbe) probe(s *runner.Session) {
 		return got
 	}
 	namespace := rest.NamespacePath(s.NewNamespaceName())
-	// A 404 proves a missing handler only if the server has different responses for unknown paths and missing resources.
+	// A 404 proves that a handler is missing only if the server responds differently to unknown
+	// paths and to missing resources.
 	unknownPath := send(rest.Get(namespace + "/conform-unknown"))
 	isLikeUnknownPath := func(got rest.Response) bool {
 		return got.Status == http.StatusNotFound && got.Status == unknownPath.Status && bytes.Equal(got.Body, unknownPath.Body)
@@ -137,10 +140,10 @@ func (p *routeProbe) probe(s *runner.Session) {
 		template = strings.Replace(template, "/namespaces/{namespace}", namespace, 1)
 		q := rest.Request{Method: op.Method, Path: pathParameter.ReplaceAllString(template, "missing")}
 		if op.Method == http.MethodPost {
-			q.Body = members{}
+			q.Body = jsonObject{}
 		}
 		if got := send(q); got.Status == http.StatusMethodNotAllowed || got.Status == http.StatusNotImplemented ||
-			got.Status == http.StatusNotAcceptable && !slices.Contains(mayBeUnsupported, op.ID) && refusesWholly(got) ||
+			got.Status == http.StatusNotAcceptable && !slices.Contains(mayBeUnsupported, op.ID) && isUnsupportedOperation(got) ||
 			isDistinct && op.Method != http.MethodHead && isLikeUnknownPath(got) {
 			p.missing, p.calls = append(p.missing, op.ID), append(p.calls, s.Calls[len(s.Calls)-1])
 		}

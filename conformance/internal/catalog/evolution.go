@@ -11,7 +11,8 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
-// evolutionCases combine features that other cases test alone. Each of them was a bug in a released catalog, or is of such a kind.
+// evolutionCases combine features that other cases test separately. Each one reproduces or
+// resembles a bug in a released catalog.
 func evolutionCases() []definition {
 	cases := slices.Concat(defineCommits(rest.Tables, unusualProperties, combinedUpdates), defineCommits(rest.Views, unusualProperties), combinedCases)
 	for _, k := range []rest.Kind{rest.Tables, rest.Views} {
@@ -19,7 +20,7 @@ func evolutionCases() []definition {
 			newCase(commitOperation(k)+"/remove-last-property", must, "schema RemovePropertiesUpdate", "all properties can be removed", func(r *caseRun) {
 				o := r.newObject(k)
 				q := o.commitRequest("", "")
-				rest.AsObject(q.Body)["updates"] = []any{members{"action": "remove-properties", "removals": slices.Sorted(maps.Keys(rest.AsObject(o.metadata["properties"])))}}
+				rest.AsObject(q.Body)["updates"] = []any{jsonObject{"action": "remove-properties", "removals": slices.Sorted(maps.Keys(rest.AsObject(o.metadata["properties"])))}}
 				r.expectApplied(o, r.tryFeature("removing server-assigned properties", q), `{"properties":{"conform.old":null}}`)
 			}),
 			newCase(commitOperation(k)+"/same-location-as-load", quality, "response 200", "a commit and the next load return the same metadata-location", func(r *caseRun) {
@@ -73,11 +74,12 @@ var combinedUpdates = []commitCase{
 		feature: "partition statistics", snapshots: 1, before: join(setStatistics, setPartitionStatistics),
 		updates: `{"action":"remove-partition-statistics","snapshot-id":1}`, want: `{"statistics":[` + statistics + `]}`,
 	},
-	// Two appends to different branches meet their requirements, but can have the same sequence number.
+	// Appends to different branches can both meet their requirements and still have the same
+	// sequence number.
 	{
 		id: "late-sequence-number", title: "a stale sequence number returns 409, so that the client retries", source: tableSpec + "Sequence Numbers",
 		level: quality, feature: otherRefs, snapshots: 1, before: join(addSnapshot(2, 1, 2), setRef("audit", "branch", 2)),
-		requirements: assertMain(1), updates: join(addSnapshot(3, 1, 2), setMain(3)), refusal: &commitFailed,
+		requirements: assertMain(1), updates: join(addSnapshot(3, 1, 2), setMain(3)), rejection: &commitFailed,
 	},
 	{
 		id: "unassigned-schema-id", title: "the read-only ID of a new schema is ignored, even if it is -1", source: "schema Schema", level: quality,
@@ -95,14 +97,14 @@ var combinedCases = []definition{
 	}),
 	newCase("createTable/field-id-zero", quality, typesSource, "a column can have ID 0, as Spark and Paimon send it", func(r *caseRun) {
 		o := r.newName(rest.Tables)
-		r.expectApplied(o, r.succeed(o.createRequest(schemaMember(strings.Replace(columns, `"id":1`, `"id":0`, 1)))), hasColumns)
+		r.expectApplied(o, r.succeed(o.createRequest(schemaField(strings.Replace(columns, `"id":1`, `"id":0`, 1)))), hasColumns)
 	}),
 	newCase("updateTable/drop-partition-field", should, tableSpec+"Partition Evolution", "the last partition field can be dropped", func(r *caseRun) {
 		o := r.newName(rest.Tables)
 		o.update(r.prepare(o.createRequest(`"partition-spec":` + partitionSpec(0, 1, "bucket[16]"))))
 		r.requireColumnIDs(o)
 		spec := `{"spec-id":1,"fields":[]}`
-		if asInt(o.metadata["format-version"]) == 1 { // it keeps the field
+		if asInt(o.metadata["format-version"]) == 1 { // v1 can't remove a partition field
 			spec = partitionSpec(1, 1, "void")
 		}
 		r.commit("", o, `{"action":"add-spec","spec":`+spec+`}`, useLastSpec)
@@ -110,7 +112,7 @@ var combinedCases = []definition{
 	newCase("updateTable/expire-tagged", should, metadataSource, "no tag points to a removed snapshot", func(r *caseRun) {
 		o := r.newTableWithSnapshots(2)
 		r.tryFeature(otherRefs, o.commitRequest("", setRef("v1", "tag", 1)))
-		r.send(o.commitRequest("", removeFirst)) // the server may refuse this, or remove the tag too
+		r.send(o.commitRequest("", removeFirst)) // the server may reject this or remove the tag too
 		if rest.AsObject(r.load(o)["refs"])["v1"] != nil {
 			r.expectContent("the tag was kept without its snapshot", o.metadata, `{"snapshots":[{"snapshot-id":1}]}`)
 		}
@@ -119,10 +121,10 @@ var combinedCases = []definition{
 		o := r.newObject(rest.Tables)
 		var log []any
 		for n := range 2 {
-			log = append(log, members{"metadata-file": o.file})
+			log = append(log, jsonObject{"metadata-file": o.file})
 			o.update(r.prepare(o.commitRequest("", setNumbered(n))))
 		}
-		r.expectPattern(runner.WrongDetail, "in the metadata", r.load(o), encode(members{"metadata-log": log}))
+		r.expectPattern(runner.WrongDetail, "in the metadata", r.load(o), encode(jsonObject{"metadata-log": log}))
 	}),
 	newCase("replaceView/old-version", should, "schema SetCurrentViewVersionUpdate", "a view version from an hour ago can become current again", func(r *caseRun) {
 		o := r.newName(rest.Views)
@@ -137,14 +139,15 @@ var combinedCases = []definition{
 	}),
 	newCase("updateProperties/remove-last-property", must, "", "a namespace still exists after all of its properties are removed", func(r *caseRun) {
 		name := r.newNamespaceWithProperties()
-		body := members{"removals": slices.Sorted(maps.Keys(r.loadProperties(name)))}
+		body := jsonObject{"removals": slices.Sorted(maps.Keys(r.loadProperties(name)))}
 		r.tryFeature("removing server-assigned properties", propertiesRequest(name, encode(body)))
 		r.succeed(rest.Get(rest.NamespacePath(name)))
 		r.expectProperties(name, `{"conform.old":null,"conform.kept":null}`)
 	}),
 }
 
-// testNestedColumn creates a table with nestedSchema. The pattern is a format for the ID that the server gives to s.a.
+// testNestedColumn creates a table with nestedSchema. pattern is a format string that takes the ID
+// that the server assigned to s.a.
 func (r *caseRun) testNestedColumn(changes, pattern string) {
 	o := r.newName(rest.Tables)
 	r.succeed(o.createRequest(changes))

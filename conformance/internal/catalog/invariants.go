@@ -11,8 +11,9 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
-// invariantCases compare all metadata of a run, and its changes, with the table spec and the view spec. A wrong log thus
-// fails one case, and the cases that see it go on.
+// invariantCases check all metadata seen during a run, and every change to it, against the table
+// and view specs. That way a broken log, for example, fails one case, and the cases that encounter
+// it carry on.
 func invariantCases() (cases []definition) {
 	for _, k := range []rest.Kind{rest.Tables, rest.Views} {
 		source := map[rest.Kind]string{rest.Tables: metadataSource, rest.Views: viewSpec + "View Metadata"}[k]
@@ -22,8 +23,8 @@ func invariantCases() (cases []definition) {
 		}
 		add("load"+kindName(k), "", fmt.Sprintf("all %s metadata returned during the run is valid under the spec", k))
 		add(commitOperation(k), "", fmt.Sprintf("no commit has a side effect that the %s spec forbids", k))
-		for _, member := range invariant.OwnCases[commitOperation(k)] {
-			add(commitOperation(k), "-"+member, fmt.Sprintf("every commit updates %s as the %s spec requires", member, k))
+		for _, field := range invariant.OwnCases[commitOperation(k)] {
+			add(commitOperation(k), "-"+field, fmt.Sprintf("every commit updates %s as the %s spec requires", field, k))
 		}
 	}
 	return cases
@@ -47,18 +48,20 @@ func (l *responseLog) checkInvariants(call rest.Call) {
 	}
 }
 
-// addFromSequence is a sequence.Log. Only the first sequence with a violation is shortened, and it replaces other examples.
+// addFromSequence implements sequence.Log. Only the first sequence that hits a violation is shrunk,
+// and it replaces any other example of that violation.
 func (l *responseLog) addFromSequence(v invariant.Violation, shorten func() (string, []rest.Call)) {
 	if _, isKnown := l.shortened.LoadOrStore([3]string{v.Case, v.Symptom, string(v.Level)}, true); !isKnown {
 		text, calls := shorten()
 		l.update(v.Case, func(log *caseLog) {
 			log.add(newExample(v, text, calls), v.Symptom, true)
-			log.isDue = true
+			log.mustRun = true
 		})
 	}
 }
 
-// checkChange passes the rules that a commit breaks to their cases. No other client may have changed the object.
+// checkChange records the invariants that a commit violated, for the invariant cases to report. No
+// other client may have changed the object in the meantime.
 func (r *caseRun) checkChange(before []byte, q rest.Request, got rest.Response) {
 	if r.Err != nil {
 		return
@@ -67,7 +70,7 @@ func (r *caseRun) checkChange(before []byte, q rest.Request, got rest.Response) 
 	for _, v := range invariant.CheckChange(invariant.Change{Before: invariant.Parse(before), After: invariant.Parse(got.Body), Request: q.EncodedBody()}) {
 		r.log.update(v.Case, func(log *caseLog) {
 			log.add(newExample(v, "after the commit, "+v.String(), slices.Clone(rest.CallsUntil(r.Calls, got))), v.Symptom, false)
-			log.isDue = true
+			log.mustRun = true
 		})
 	}
 }

@@ -12,14 +12,13 @@ import (
 
 const maxValue = 200 // bytes of a JSON value in a finding
 
-// members is a JSON object.
-type members = map[string]any
+type jsonObject = map[string]any
 
-// parse decodes JSON text of a case.
+// parse decodes a case's JSON text. It panics if the text is invalid.
 func parse(text string) any {
 	value := rest.DecodeJSON([]byte(text))
 	if value == nil {
-		panic("invalid JSON in a case: " + text) // values of the server are inserted only as valid JSON
+		panic("invalid JSON in a case: " + text) // server values are always inserted as valid JSON
 	}
 	return value
 }
@@ -35,7 +34,7 @@ func show(value any) string {
 }
 
 // bodyOf returns the JSON object in a response, or nil.
-func bodyOf(got rest.Response) members { return rest.AsObject(rest.DecodeJSON(got.Body)) }
+func bodyOf(got rest.Response) jsonObject { return rest.AsObject(rest.DecodeJSON(got.Body)) }
 
 func asStrings(value any) []string {
 	return rest.Map(rest.AsList(value), func(element any) string { return fmt.Sprint(element) })
@@ -48,19 +47,22 @@ func asInt(value any) int64 {
 	return n
 }
 
-// sameSpelling removes the differences between two spellings of a type: the space in decimal(9, 2), and default parameters.
-var sameSpelling = strings.NewReplacer("(OGC:CRS84)", "", "(OGC:CRS84, spherical)", "", "(OGC:CRS84,spherical)", "", ", ", ",")
+// typeNormalizer makes equivalent spellings of a type equal by removing default parameters and the
+// space in decimal(9, 2).
+var typeNormalizer = strings.NewReplacer("(OGC:CRS84)", "", "(OGC:CRS84, spherical)", "", "(OGC:CRS84,spherical)", "", ", ", ",")
 
-// pointerStep escapes a name, so that it is one step of a JSON pointer, and the pointer is one word of a finding.
-var pointerStep = strings.NewReplacer("/", "~1", " ", "%20")
+// pointerEscaper escapes a name for use as a JSON pointer token. Spaces are escaped too, so that
+// the pointer stays a single word in a finding.
+var pointerEscaper = strings.NewReplacer("/", "~1", " ", "%20")
 
-// Parts of patterns that JSON text cannot express.
+// Pattern elements that can't be expressed in JSON text.
 type (
-	// exactList matches a list with these elements in this order, and no others. A missing list counts as empty.
+	// exactList matches a list with exactly these elements, in order. A missing list counts as
+	// empty.
 	exactList []any
 	// exactSet is like exactList, but in any order.
 	exactSet []any
-	// ifPresent matches the value, or a missing member.
+	// ifPresent matches either the value or a missing field.
 	ifPresent struct{ value any }
 )
 
@@ -92,9 +94,9 @@ func wrongValue(pointer string, want, value any) *mismatch {
 // absent or null.
 func findMismatch(pointer string, pattern, value any) *mismatch {
 	switch want := pattern.(type) {
-	case members:
+	case jsonObject:
 		for _, name := range slices.Sorted(maps.Keys(want)) {
-			if d := findMismatch(pointer+"/"+pointerStep.Replace(name), want[name], rest.AsObject(value)[name]); d != nil {
+			if d := findMismatch(pointer+"/"+pointerEscaper.Replace(name), want[name], rest.AsObject(value)[name]); d != nil {
 				if value == nil && pointer != "" {
 					return wrongValue(pointer, want, nil)
 				}
@@ -129,15 +131,15 @@ func findMismatch(pointer string, pattern, value any) *mismatch {
 			}
 		}
 	default:
-		if sameSpelling.Replace(encode(value)) != sameSpelling.Replace(encode(want)) {
+		if typeNormalizer.Replace(encode(value)) != typeNormalizer.Replace(encode(want)) {
 			return wrongValue(pointer, want, value)
 		}
 	}
 	return nil
 }
 
-// isSameItem reports whether a pattern has the ID or the name of an element of a list.
-func isSameItem(pattern, element members) bool {
+// isSameItem reports whether a pattern refers to a list element by ID or name.
+func isSameItem(pattern, element jsonObject) bool {
 	identifiers := []string{"snapshot-id", "name", "spec-id", "order-id"}
 	return slices.ContainsFunc(identifiers, func(name string) bool { return pattern[name] != nil && encode(pattern[name]) == encode(element[name]) })
 }

@@ -38,11 +38,12 @@ func newLayoutField(t *entry, s step) layoutField {
 	return layoutField{Source: source, Transform: fmt.Sprintf("bucket[%d]", s.id)}
 }
 
-func addSpec(t *entry, fields []layoutField) members {
-	return members{"action": "add-spec", "spec": members{"spec-id": nextID(t.Metadata.Specs), "fields": append([]layoutField{}, fields...)}}
+func addSpec(t *entry, fields []layoutField) jsonObject {
+	return jsonObject{"action": "add-spec", "spec": jsonObject{"spec-id": nextID(t.Metadata.Specs), "fields": append([]layoutField{}, fields...)}}
 }
 
-// partition replaces the fields of the default spec. In format 1 it adds a field, because that format cannot drop one.
+// partition replaces the default spec's fields. In v1, which can't drop partition fields, it adds
+// one instead.
 func partition(t *entry, s step) *commit {
 	var spec layout
 	field := newLayoutField(t, s)
@@ -54,8 +55,9 @@ func partition(t *entry, s step) *commit {
 	}
 	spec.Fields = append(slices.Clone(spec.Fields), field)
 	return &commit{
-		updates: []members{addSpec(t, spec.Fields), {"action": "set-default-spec", "spec-id": lastAdded}},
-		// The IDs of format 1 have no gaps, but a removed spec leaves one. A server may also refuse two buckets of one column.
+		updates: []jsonObject{addSpec(t, spec.Fields), {"action": "set-default-spec", "spec-id": lastAdded}},
+		// Field IDs must be consecutive in v1, but a removed spec leaves a gap. A server may also
+		// reject two bucket fields on one column.
 		optional: t.Metadata.Format == 1 && field.ID != 1000,
 		apply:    func(f facts) { f["default-spec"] = spec.fact() },
 	}
@@ -64,24 +66,24 @@ func partition(t *entry, s step) *commit {
 func useEarlierSpec(t *entry, s step) *commit {
 	return withOther(s, t.Metadata.Specs, t.Metadata.SpecID, func(spec layout) *commit {
 		return &commit{
-			updates: []members{{"action": "set-default-spec", "spec-id": spec.SpecID}}, optional: t.Metadata.Format == 1,
+			updates: []jsonObject{{"action": "set-default-spec", "spec-id": spec.SpecID}}, optional: t.Metadata.Format == 1,
 			apply: func(f facts) { f["default-spec"] = spec.fact() },
 		}
 	})
 }
 
-// repeatSpec adds a spec that the table has. The server must refuse it, or reuse its ID.
+// repeatSpec adds a spec that the table already has. The server must reject it or reuse its ID.
 func repeatSpec(t *entry, s step) *commit {
 	return withOther(s, t.Metadata.Specs, t.Metadata.SpecID, func(spec layout) *commit {
-		return &commit{updates: []members{addSpec(t, spec.Fields)}, optional: true, apply: func(facts) {}}
+		return &commit{updates: []jsonObject{addSpec(t, spec.Fields)}, optional: true, apply: func(facts) {}}
 	})
 }
 
-// removeSpec may be refused for a table with snapshots, because their manifests could use the spec.
+// removeSpec may be rejected if the table has snapshots, since their manifests could use the spec.
 func removeSpec(t *entry, s step) *commit {
 	return withOther(s, t.Metadata.Specs, t.Metadata.SpecID, func(spec layout) *commit {
 		return &commit{
-			updates:  []members{{"action": "remove-partition-specs", "spec-ids": []int{spec.SpecID}}},
+			updates:  []jsonObject{{"action": "remove-partition-specs", "spec-ids": []int{spec.SpecID}}},
 			optional: len(t.Metadata.Snapshots) > 0, apply: func(facts) {},
 		}
 	})
@@ -92,8 +94,8 @@ func sortRows(t *entry, s step) *commit {
 	field.Direction, field.NullOrder = []string{"asc", "desc"}[s.id%2], "nulls-first"
 	order := layout{OrderID: nextID(t.Metadata.Orders), Fields: []layoutField{field}}
 	return &commit{
-		updates: []members{
-			{"action": "add-sort-order", "sort-order": members{"order-id": order.OrderID, "fields": order.Fields}},
+		updates: []jsonObject{
+			{"action": "add-sort-order", "sort-order": jsonObject{"order-id": order.OrderID, "fields": order.Fields}},
 			{"action": "set-default-sort-order", "sort-order-id": lastAdded},
 		},
 		apply: func(f facts) { f["default-sort-order"] = order.fact() },
@@ -103,7 +105,7 @@ func sortRows(t *entry, s step) *commit {
 func useEarlierOrder(t *entry, s step) *commit {
 	return withOther(s, t.Metadata.Orders, t.Metadata.OrderID, func(order layout) *commit {
 		return &commit{
-			updates: []members{{"action": "set-default-sort-order", "sort-order-id": order.OrderID}},
+			updates: []jsonObject{{"action": "set-default-sort-order", "sort-order-id": order.OrderID}},
 			apply:   func(f facts) { f["default-sort-order"] = order.fact() },
 		}
 	})
