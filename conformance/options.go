@@ -195,7 +195,8 @@ func (t Target) validate() error {
 	case t.URL == "":
 		return errors.New("the target has no URL")
 	case err != nil:
-		return errors.New("invalid target URL: expected a URL such as http://localhost:8181") // the parser's error may quote a password
+		// Don't wrap the parser's error, which may quote a password.
+		return errors.New("invalid target URL: expected a URL such as http://localhost:8181")
 	case u.Scheme != "http" && u.Scheme != "https" || u.Host == "":
 		return fmt.Errorf("the target URL must begin with http:// or https:// and a host: %q", u.Redacted())
 	case u.User != nil || u.RawQuery != "" || u.Fragment != "":

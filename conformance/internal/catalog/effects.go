@@ -38,7 +38,8 @@ func echo(value any, ignored ...string) any {
 		switch {
 		case slices.Contains(ignored, name):
 		case name == "identifier-field-ids" && slices.Contains(ignored, "id"):
-			pattern[name] = slices.Repeat(exactList{jsonObject{}}, len(rest.AsList(child))) // match only the count
+			// Match only the count.
+			pattern[name] = slices.Repeat(exactList{jsonObject{}}, len(rest.AsList(child)))
 		case name == "identifier-field-ids":
 			pattern[name] = exactSet(rest.AsList(child))
 		// A server need not keep history. A snapshot's schema ID is optional, so only the

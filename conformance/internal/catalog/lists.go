@@ -269,7 +269,8 @@ func (r *caseRun) testRequirements(o *object, all ...requirement) {
 	for i, q := range all {
 		list := slices.Clone(met)
 		list[i] = q.unmet
-		r.expectRejected(o.commitRequest(join(list...), setProperty), rejection{status: commitFailed.status}, o) // other cases test the error type
+		// Check only the status; other cases test the error type.
+		r.expectRejected(o.commitRequest(join(list...), setProperty), rejection{status: commitFailed.status}, o)
 	}
 	r.expectApplied(o, r.succeed(o.commitRequest(join(met...), setProperty)), hasProperty)
 }

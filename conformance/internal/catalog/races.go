@@ -199,7 +199,8 @@ func testLoadRace(r *caseRun) {
 	o := r.newTableWithSnapshots(1)
 	for i, t := range timings {
 		n := int64(i + 2)
-		r.send(o.commitRequest("", setNumbered(i))) // invalidate any cache, so that the loads refill it
+		// Invalidate any cache, so that the loads refill it.
+		r.send(o.commitRequest("", setNumbered(i)))
 		requests := slices.Repeat([]rest.Request{rest.Get(o.path())}, r.Options.Duplicates)
 		commit := i % 2
 		requests[commit] = o.commitRequest(assertMain(n-1), join(appendSnapshot(n), setNumbered(100+i)))

@@ -88,7 +88,8 @@ func (l *caseLog) add(e example, key string, replaces bool) {
 func (l *responseLog) check(call rest.Call) {
 	declared, err := loadSpec() // the schema cases report the error
 	op, got := call.Request.Operation(), call.Response
-	if err != nil || op == nil || got.Err != nil || got.IsThrottled() { // a gateway uses its own error format
+	// Skip throttled responses, because a gateway uses its own error format.
+	if err != nil || op == nil || got.Err != nil || got.IsThrottled() {
 		return
 	}
 	l.checkInvariants(call)

@@ -111,7 +111,8 @@ type sharedState struct {
 // Cases returns all cases for one run, in the order of the report.
 func Cases() []runner.Case {
 	shared := &sharedState{log: responseLog{cases: map[string]*caseLog{}}}
-	cases := sequence.Cases(shared.log.addFromSequence, shared.routes.missingOperations) // first, because they take longest
+	// The sequences come first, because they take longest.
+	cases := sequence.Cases(shared.log.addFromSequence, shared.routes.missingOperations)
 	for _, d := range slices.Concat(definitions(), schemaCases()) {
 		cases = append(cases, runner.Case{
 			Description: d.Description, Originals: d.originals(),
@@ -120,7 +121,8 @@ func Cases() []runner.Case {
 				log, _ := shared.log.read(d.Operation + "/" + d.ID)
 				return log.mustRun
 			},
-			Alone: d.Operation == "listNamespaces" && d.ID == "long-list", // other cases would move entries between its pages
+			// Other cases would move entries between the long list's pages.
+			Alone: d.Operation == "listNamespaces" && d.ID == "long-list",
 			Run:   func(s *runner.Session) error { return d.runIn(s, shared) },
 		})
 	}

@@ -24,8 +24,8 @@ const (
 	// lateRetryDelay is how many mutations later a client resends a request, simulating a duplicate
 	// delayed by the network.
 	lateRetryDelay = 4
-	// maxServerErrors is how many server errors a client accepts before it leaves the outcome
-	// unknown.
+	// maxServerErrors is how many attempts of one mutation may end in a server error before the
+	// client stops retrying and leaves the outcome unknown.
 	maxServerErrors = 3
 )
 

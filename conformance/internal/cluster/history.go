@@ -122,7 +122,8 @@ func (h *history) add(effects []effect, start int64, isKnown bool, calls ...rest
 	for i, c := range calls {
 		calls[i].Options.Note = strings.TrimSpace(c.Options.Note + " on " + c.Options.Via.URL)
 		if c.Response.OK() {
-			calls[i].Response = rest.Response{Status: c.Response.Status} // drop the body to save memory
+			// Drop the body to save memory.
+			calls[i].Response = rest.Response{Status: c.Response.Status}
 		}
 	}
 	h.mu.Lock()

@@ -151,7 +151,8 @@ func (f *findings) checkStored(path string, sent, stored object, fields []string
 		isDefault := field == "sequence-number" && sent.number(field) == stored.number(field)
 		if sent.has(field) && sent.text(field) != stored.text(field) && !isDefault {
 			f.addf(runner.Should, snapshotFields, path+"/"+jsonread.EscapePointerToken(field), "was %.200q, but the commit sent %.200q", stored.text(field), sent.text(field))
-			(*f)[len(*f)-1].Symptom = runner.At + indexes.ReplaceAllString("/"+path, "/0") + "/" + field // one symptom per field
+			// Report one symptom per field.
+			(*f)[len(*f)-1].Symptom = runner.At + indexes.ReplaceAllString("/"+path, "/0") + "/" + field
 		}
 	}
 }

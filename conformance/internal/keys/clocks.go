@@ -32,7 +32,8 @@ func testClockBehind(r *caseRun) error {
 
 	var runs []*cellRun
 	lifetime := r.Client.Config.KeyLifetime()
-	for _, margin := range []time.Duration{time.Minute, 24 * time.Hour} { // servers may add a grace period
+	// Servers may add a grace period.
+	for _, margin := range []time.Duration{time.Minute, 24 * time.Hour} {
 		run := &cellRun{}
 		r.step(run, func() (err error) {
 			run.attempt, err = r.sendWithOldKey(lifetime + margin)
@@ -40,7 +41,8 @@ func testClockBehind(r *caseRun) error {
 		})
 		runs = append(runs, run)
 	}
-	for _, pause := range []time.Duration{0, min(skewPause, lifetime/4)} { // a background job may delete old keys
+	// A background job may delete old keys.
+	for _, pause := range []time.Duration{0, min(skewPause, lifetime/4)} {
 		if err := wait.For(r.Ctx, pause); err != nil {
 			return err
 		}

@@ -266,7 +266,8 @@ func sendOtherKeys(r *caseRun, f *firstAttempt) error {
 	for worker := range r.Options.Duplicates {
 		workers.Go(func() {
 			for n := worker; n < manyKeys && r.Ctx.Err() == nil; n += r.Options.Duplicates {
-				r.Send(f.request, rest.SendOptions{Keys: []string{newKey()}, Note: rest.ManyKeysNote}) // already executed once
+				// The request was already executed once.
+				r.Send(f.request, rest.SendOptions{Keys: []string{newKey()}, Note: rest.ManyKeysNote})
 			}
 		})
 	}

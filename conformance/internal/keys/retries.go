@@ -210,7 +210,8 @@ func (r *caseRun) checkEquivalent(f *firstAttempt, label string, got rest.Respon
 func causeOfDifference(first, retry rest.Response) runner.Cause {
 	for _, id := range [][]string{{"metadata", "table-uuid"}, {"plan-id"}} {
 		if other := retry.Field(id...); other != "" && other != first.Field(id...) {
-			return runner.SecondEffect // of a request with no visible effect, such as a staged create
+			// A request with no visible effect, such as a staged create, ran twice.
+			return runner.SecondEffect
 		}
 	}
 	if first.OK() && retry.OK() || retry.Err == nil && first.Status == retry.Status && retry.ErrorType() == "" {

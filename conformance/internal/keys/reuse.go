@@ -20,7 +20,8 @@ func (r *caseRun) checkReuse(f *firstAttempt, other mutation, label string) erro
 	before := other.readState()
 	got := r.Send(other.request, rest.WithKey(f.key))
 	if err := checkUnchanged(other, before, label, got); err != nil {
-		return runner.WrongStatus.Failf("%v", err).With("executed").Because(runner.UncheckedReuse) // the client wanted this change
+		// Only the status is wrong, because the client wanted this change.
+		return runner.WrongStatus.Failf("%v", err).With("executed").Because(runner.UncheckedReuse)
 	}
 	switch {
 	case got.Refused():

@@ -123,7 +123,8 @@ func testRetryAfterManyKeys(r *caseRun) error {
 		return runner.Skipf(needsAll)
 	}
 	err := after((*caseRun).sendToHonoringOperation, otherKeys.test)(r)
-	if errors.Is(err, errTooSlow) { // a short lifetime is legal, so it must not make the run inconclusive
+	// A short lifetime is legal, so it must not make the run inconclusive.
+	if errors.Is(err, errTooSlow) {
 		return runner.SkipForOptions(errTooSlow.Error())
 	}
 	return err
@@ -138,7 +139,8 @@ func testRetryAfterManyCommits(r *caseRun) error {
 	}
 	err := cross([]*attemptKind{change}, busyTable)(r)
 	if r.failsToo(err, cell{change, laterCommit}.test) {
-		return because(err, runner.StateDependent) // one commit is enough, so the number of keys is not to blame
+		// One commit is enough, so the number of keys is not to blame.
+		return because(err, runner.StateDependent)
 	}
 	return err
 }

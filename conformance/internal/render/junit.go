@@ -52,7 +52,8 @@ type junitDetails struct {
 func (r *Report) WriteJUnit(w io.Writer) error {
 	report := junitReport{Name: "conform " + r.Server, Time: seconds(r.Duration)}
 	if lines := r.SameErrorLines(); lines != nil {
-		suite := junitSuite{Name: sameErrorsTitle, Time: seconds(0)} // no tests, so the totals are unaffected
+		// This suite has no tests, so the totals are unaffected.
+		suite := junitSuite{Name: sameErrorsTitle, Time: seconds(0)}
 		for _, line := range lines {
 			suite.Output += Plain(line) + "\n"
 		}

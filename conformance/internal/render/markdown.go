@@ -37,7 +37,8 @@ func (r *Report) WriteMarkdown(w io.Writer) error {
 		finding := fmt.Sprintf("%s (%s): %s", joinNames(group), result.Label(), result.Finding)
 		fmt.Fprintf(&out, "%s %s\n", codeSpan(finding), result.Rule().Link())
 		if reproduced := example(group); reproduced.hasShortScript() && isDetailed[i] {
-			fmt.Fprintf(&out, "\n%s\n", reproduced.Script("      ")) // an indented code block, which no text can close
+			// Use an indented code block, which no text can close.
+			fmt.Fprintf(&out, "\n%s\n", reproduced.Script("      "))
 		}
 	}
 	writeSections(&out, r.minorSections(maxMarkdownItems)...)

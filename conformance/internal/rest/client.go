@@ -263,7 +263,8 @@ func (s *Client) newHTTPRequest(ctx context.Context, r Request, o SendOptions, t
 		return nil, err
 	}
 	if o.IsConcurrent() {
-		httpRequest.Header.Set("User-Agent", "conform ("+o.Note+")") // marks the requests of a race in the server's log
+		// Mark the requests of a race in the server's log.
+		httpRequest.Header.Set("User-Agent", "conform ("+o.Note+")")
 	}
 	for name, values := range s.Target.Header {
 		httpRequest.Header[http.CanonicalHeaderKey(name)] = values

@@ -36,7 +36,8 @@ func WithDialer(ctx context.Context, dial dialer) context.Context {
 // Connect fetches the tokens and the server's configuration. If the server is not ready, it keeps
 // trying for Limits.WaitReady.
 func Connect(ctx context.Context, target Target, o Limits) (*Client, error) {
-	proxy := httpproxy.FromEnvironment().ProxyFunc() // net/http reads the environment only once per process
+	// Use httpproxy, because net/http reads the environment only once per process.
+	proxy := httpproxy.FromEnvironment().ProxyFunc()
 	s := &Client{
 		Target: target, URL: strings.TrimSuffix(strings.TrimRight(target.URL, "/"), "/v1"), timeout: o.Timeout,
 		Transport: &http.Transport{

@@ -28,7 +28,8 @@ func EscapeName(name string) string { return strings.ReplaceAll(url.QueryEscape(
 // NamespacePath returns the path of a namespace.
 func NamespacePath(name string) string {
 	escaped := Map(SplitNamespace(name), EscapeName)
-	return "/namespaces/" + strings.Join(escaped, "%1F") // Client.Path inserts the server's separator
+	// Client.Path inserts the server's separator.
+	return "/namespaces/" + strings.Join(escaped, "%1F")
 }
 
 // CreateNamespaceRequest returns a request that creates a namespace. The properties are optional.

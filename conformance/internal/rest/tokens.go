@@ -152,7 +152,8 @@ func (s *Client) requestToken(ctx context.Context, o *OAuth) (token string, life
 	case got.Field("access_token") == "":
 		return "", 0, errors.New("the response has no access_token")
 	}
-	lifetime, _ = time.ParseDuration(fmt.Sprintf("%vs", body["expires_in"])) // a number, or a string with a number
+	// expires_in may be a number or a numeric string.
+	lifetime, _ = time.ParseDuration(fmt.Sprintf("%vs", body["expires_in"]))
 	return got.Field("access_token"), lifetime, nil
 }
 

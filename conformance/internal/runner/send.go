@@ -47,7 +47,8 @@ func (r *Session) SendWithin(q rest.Request, o rest.SendOptions, timeout func() 
 			return got
 		case retry && time.Since(started)+pause < timeout() && wait.For(r.Ctx, pause) == nil:
 			mayBeApplied = mayBeApplied || !repeatable && got.Status >= http.StatusInternalServerError
-			o.SameConnection = true // a gateway may have rejected the new connection, not the request
+			// A gateway may have rejected the new connection, not the request.
+			o.SameConnection = true
 			continue
 		case retry:
 			got.Err = fmt.Errorf("%w after %v", ErrBusy, timeout())

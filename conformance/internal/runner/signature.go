@@ -66,7 +66,8 @@ func (r Result) probableCause(operation, caseID string) string {
 	isGenericError := r.ErrorStatus == http.StatusInternalServerError || r.ErrorStatus == http.StatusNotAcceptable
 	switch {
 	case strings.HasPrefix(caseID, "omit-") && r.Status == Fail:
-		return caseID[strings.LastIndex(caseID, ".")+1:] // a server can have one message for all missing fields
+		// A server may use one message for all missing fields.
+		return caseID[strings.LastIndex(caseID, ".")+1:]
 	case strings.HasPrefix(caseID, "values") && facts.Variant != "":
 		return facts.Variant // several operations can have the same variant
 	case facts.Topic != "":

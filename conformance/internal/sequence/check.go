@@ -240,7 +240,8 @@ func (e *execution) checkList(q rest.Request, label string, want []string) {
 	slices.Sort(want)
 	if got.OK() && body.NextPage == "" && !slices.Equal(names, want) {
 		p := e.newProblem(runner.Should, runner.WrongData, "list", fmt.Sprintf("the list of %s contained %.300s; expected %v", label, fmt.Sprint(names), want))
-		p.facts.Topic, p.wanted = q.Operation().ID, fmt.Sprint(want) // groups it with that operation's own cases
+		// Group the problem with that operation's own cases.
+		p.facts.Topic, p.wanted = q.Operation().ID, fmt.Sprint(want)
 		e.report(p)
 	}
 }

@@ -96,7 +96,8 @@ func (s *search) execute(play func(*execution)) *execution {
 			// Such a namespace could never be dropped.
 			e.rejections["names with "+e.similar.own], e.ended = got, true
 		} else if got := e.send(e.writer, q); !got.OK() || !e.send(e.reader, rest.Get(rest.NamespacePath(e.namespace(0)))).OK() {
-			e.rejections["names with "+e.similar.own], e.ended = got, true // other cases test unusual names
+			// Other cases test unusual names.
+			e.rejections["names with "+e.similar.own], e.ended = got, true
 		}
 		play(e)
 		e.err, e.calls = session.Conclude(nil), session.Calls

@@ -41,7 +41,7 @@ func (e *execution) noteViolations(label string, violations []invariant.Violatio
 
 // confirmStaleTime replays each sequence whose last step left a stale timestamp, this time pausing
 // before that step. A correct server repeats a timestamp only when it commits twice within one
-// clock tick. It returns nil if the pause fixed every case.
+// clock tick. It returns nil if the pause fixed every sequence.
 func (s *search) confirmStaleTime(suspects [][]step) []*problem {
 	for _, steps := range suspects {
 		last := &steps[len(steps)-1]

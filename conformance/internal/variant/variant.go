@@ -188,7 +188,8 @@ func (v Variant) Apply(request map[string]any) {
 
 func (v Variant) applyAt(parent any, path []string) any {
 	if len(path) == 0 {
-		return rest.DecodeJSON(rest.EncodeJSON(v.Value)) // copy, since other requests share the value
+		// Return a copy, since other requests share the value.
+		return rest.DecodeJSON(rest.EncodeJSON(v.Value))
 	}
 	if list, ok := parent.([]any); ok {
 		if i, err := strconv.Atoi(path[0]); err == nil && i < len(list) {

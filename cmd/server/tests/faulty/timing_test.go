@@ -73,8 +73,9 @@ func (d *disconnects) add(n int) <-chan struct{} {
 	return d.served
 }
 
-// serveFirst makes keyed requests wait for disconnected requests to finish. Otherwise one could
-// finish between two of the suite's reads and make the case inconclusive.
+// serveFirst makes keyed requests wait for disconnected requests to finish. Otherwise a
+// disconnected request could finish between two of the suite's reads and make the case
+// inconclusive.
 func (d *disconnects) serveFirst(server http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if willDisconnect(r) {
