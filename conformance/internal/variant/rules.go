@@ -126,7 +126,7 @@ var rules = []rule{
 	},
 	{
 		places: "StructField.type PartitionField.transform SortField.transform StructField.initial-default StructField.write-default", fixed: true,
-		reason: "the table spec lists the valid values for each type of column, which the cases types-*, transforms-* and defaults-* send",
+		reason: "the table spec lists the valid values for each type of column, which the cases all-types, all-transforms and all-defaults send",
 	},
 	{places: "updateTable:StructField.required", fixed: true, reason: "a new required column needs a default value"},
 	{places: "StructType.fields", invalid: "empty", reason: "partitions, sort orders and identifiers need their columns"},
