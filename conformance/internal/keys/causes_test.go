@@ -19,6 +19,7 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 	"github.com/onceberg/onceberg/conformance/internal/runner"
 	"github.com/onceberg/onceberg/internal/testkit/pipenet"
+	"github.com/onceberg/onceberg/internal/wait"
 )
 
 // namespaceServer is a minimal catalog with namespaces and keys. Tests inject bugs by setting its
@@ -47,7 +48,7 @@ type reply struct {
 
 func (s *namespaceServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
-	time.Sleep(s.latency)
+	_ = wait.For(context.WithoutCancel(r.Context()), s.latency) // a disconnect must not cut it short
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	key := strings.ToLower(r.Header.Get("Idempotency-Key"))
