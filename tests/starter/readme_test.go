@@ -220,8 +220,9 @@ func followConformanceRun(t *testing.T, url string) {
 		r.Out.Header.Del("Idempotency-Key")
 	}})
 	defer gateway.Close()
-	report := conform("--only createNamespace/replay " + gateway.URL)
-	checkExcerpt(t, finding+"curl ", report)
+	report := conform("--only dropNamespace/replay " + gateway.URL)
+	checkExcerpt(t, strings.TrimSuffix(finding, " …\n"), report)
+	checkExcerpt(t, "curl ", report)
 	checkExcerpt(t, "exit status 1\n", report)
 }
 

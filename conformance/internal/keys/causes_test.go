@@ -41,6 +41,14 @@ type namespaceServer struct {
 	expiries   map[string]time.Time
 }
 
+// reset empties the server and applies its defaults. It must be called before the first request.
+func (s *namespaceServer) reset() {
+	s.namespaces = map[string]string{}
+	s.replies = map[string]reply{}
+	s.expiries = map[string]time.Time{}
+	s.lifetime = cmp.Or(s.lifetime, 30*time.Minute)
+}
+
 type reply struct {
 	status int
 	body   string
@@ -206,9 +214,7 @@ type connectionKey struct{}
 
 func runNamespaceCases(t *testing.T, server *namespaceServer, ids ...string) map[string]runner.Result {
 	t.Helper()
-	server.namespaces, server.replies = map[string]string{}, map[string]reply{}
-	server.expiries = map[string]time.Time{}
-	server.lifetime = cmp.Or(server.lifetime, 30*time.Minute)
+	server.reset()
 	url := pipenet.Serve(t, &http.Server{Handler: server, ConnContext: func(ctx context.Context, c net.Conn) context.Context {
 		return context.WithValue(ctx, connectionKey{}, c)
 	}})

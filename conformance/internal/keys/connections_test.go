@@ -23,7 +23,9 @@ func onFakeClock(t *testing.T, name string, test func(*testing.T)) {
 // runBehind runs the named cases against a correct server behind a gateway.
 func runBehind(t *testing.T, gateway func(server http.Handler) *http.Server, names ...string) map[string]runner.Result {
 	t.Helper()
-	url := pipenet.Serve(t, gateway(&namespaceServer{namespaces: map[string]string{}, replies: map[string]reply{}}))
+	server := &namespaceServer{}
+	server.reset()
+	url := pipenet.Serve(t, gateway(server))
 	ctx := rest.WithDialer(t.Context(), pipenet.Dial)
 	client, err := rest.Connect(ctx, rest.Target{URL: url}, rest.Limits{Timeout: time.Minute, Connections: 8})
 	if err != nil {
