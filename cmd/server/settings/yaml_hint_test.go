@@ -17,7 +17,7 @@ func TestErrorsNameInvisibleCharacters(t *testing.T) {
 		"rules:\n  a:\u00a0b\n  c: d\n": "line 2 has a non-breaking space",
 		"rules:\n  -\u00a0a\n  c: d\n":  "line 2 has a non-breaking space",
 		"rules:\n\t\"a\": b\n":          "line 2 is indented with a tab",
-		"```yaml\nrules: []\n```\n":     "line 1 is the fence of a Markdown block",
+		"```yaml\nrules: []\n```\n":     "line 1 is a Markdown code fence",
 	} {
 		file := filepath.Join(t.TempDir(), "server.yaml")
 		if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
