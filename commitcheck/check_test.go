@@ -142,11 +142,11 @@ func TestRandomHistories(t *testing.T) {
 		}
 		for commit, applied := range wasApplied {
 			got, err := commitcheck.Check([]byte(commit), []byte(table(sequence, snapshots...)))
-			isRight := got.KeepFiles == applied && (got.State == commitcheck.Applied) == applied
+			isCorrect := got.KeepFiles == applied && (got.State == commitcheck.Applied) == applied
 			if got.State == commitcheck.Unknown {
-				isRight = got.KeepFiles && len(snapshots) < 10
+				isCorrect = got.KeepFiles && len(snapshots) < 10
 			}
-			if err != nil || !isRight {
+			if err != nil || !isCorrect {
 				t.Fatalf("applied %v, got %+v, %v\n%s\n%s", applied, got, err, commit, snapshots)
 			}
 		}

@@ -14,7 +14,7 @@ func TestConfirmsRefusal(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const rival = `"table-uuid":"u","current-snapshot-id":8,"snapshots":[{"snapshot-id":8,`
+	const otherWriter = `"table-uuid":"u","current-snapshot-id":8,"snapshots":[{"snapshot-id":8,`
 	attempts := [4]commitcheck.Attempts{{}, {IsConflict: true}, {MayHaveApplied: true}, {MayHaveApplied: true, AreKnown: true}}
 	for name, c := range map[string]struct {
 		members string
@@ -25,9 +25,9 @@ func TestConfirmsRefusal(t *testing.T) {
 		"another table":       {`"table-uuid":"other"`, [4]bool{true, true, false, false}},
 		"unchanged":           {`"table-uuid":"u","current-schema-id":0`, [4]bool{true, true, false, false}},
 		"new schema":          {`"table-uuid":"u","current-schema-id":1`, [4]bool{true, true, true, true}},
-		"rival":               {rival + `"sequence-number":1}]`, [4]bool{true, true, true, true}},
-		"gap, older snapshot": {rival + `"sequence-number":5,"timestamp-ms":99}]`, [4]bool{true, true, true, true}},
-		"gap, newer snapshot": {rival + `"sequence-number":5,"timestamp-ms":101}]`, [4]bool{false, false, false, true}},
+		"rival":               {otherWriter + `"sequence-number":1}]`, [4]bool{true, true, true, true}},
+		"gap, older snapshot": {otherWriter + `"sequence-number":5,"timestamp-ms":99}]`, [4]bool{true, true, true, true}},
+		"gap, newer snapshot": {otherWriter + `"sequence-number":5,"timestamp-ms":101}]`, [4]bool{false, false, false, true}},
 	} {
 		for i, a := range attempts {
 			load := func(commitcheck.Change) ([]byte, error) {

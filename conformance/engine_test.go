@@ -30,7 +30,7 @@ import (
 // fakeEngine writes and reads one table. Its behaviour field selects how it reacts to a lost
 // response.
 type fakeEngine struct {
-	behaviour, folder, catalog, tablePath string
+	behaviour, dir, catalog, tablePath string
 	// patience ends when the engine stops waiting for the response to its next commit.
 	patience context.Context
 }
@@ -52,10 +52,10 @@ const engineScript = `engine() {
 // also abort a commit that hasn't reached the catalog yet.
 func startFakeEngine(t *testing.T, behaviour string) (script string, timeOut func(table string)) {
 	t.Helper()
-	folder, usedTables := t.TempDir(), map[string]bool{}
+	dir, usedTables := t.TempDir(), map[string]bool{}
 	var waiting sync.Map // for each table, the function that ends the wait for the response
 	run := func(command, catalog, namespace, table string, output io.Writer) error {
-		e := fakeEngine{behaviour, folder, catalog, "/v1/namespaces/" + namespace + "/tables/" + table, context.Background()}
+		e := fakeEngine{behaviour, dir, catalog, "/v1/namespaces/" + namespace + "/tables/" + table, context.Background()}
 		if command == "count" {
 			return e.countRows(output)
 		}
@@ -68,7 +68,7 @@ func startFakeEngine(t *testing.T, behaviour string) (script string, timeOut fun
 		usedTables[table] = true
 		return e.writeRows()
 	}
-	commands, codes := openPipe(t, filepath.Join(folder, "commands")), openPipe(t, filepath.Join(folder, "codes"))
+	commands, codes := openPipe(t, filepath.Join(dir, "commands")), openPipe(t, filepath.Join(dir, "codes"))
 	var serving sync.WaitGroup
 	serving.Go(func() {
 		for lines := bufio.NewScanner(commands); lines.Scan() && lines.Text() != "stop"; {
@@ -78,7 +78,7 @@ func startFakeEngine(t *testing.T, behaviour string) (script string, timeOut fun
 				fmt.Fprintln(&output, err)
 				code = 1
 			}
-			if err := os.WriteFile(filepath.Join(folder, "output"), output.Bytes(), 0o600); err != nil {
+			if err := os.WriteFile(filepath.Join(dir, "output"), output.Bytes(), 0o600); err != nil {
 				t.Error(err)
 			}
 			fmt.Fprintln(codes, code)
@@ -88,7 +88,7 @@ func startFakeEngine(t *testing.T, behaviour string) (script string, timeOut fun
 		fmt.Fprintln(commands, "stop")
 		serving.Wait()
 	})
-	return "folder='" + folder + "'\n" + engineScript, func(table string) {
+	return "folder='" + dir + "'\n" + engineScript, func(table string) {
 		if cancel, ok := waiting.Load(table); ok {
 			cancel.(context.CancelFunc)()
 		}
@@ -186,7 +186,7 @@ func (e fakeEngine) tableURL() string {
 
 // writeRows writes a file with three rows and commits it.
 func (e fakeEngine) writeRows() error {
-	file := filepath.Join(e.folder, fmt.Sprint(rand.Int64()))
+	file := filepath.Join(e.dir, fmt.Sprint(rand.Int64()))
 	if err := os.WriteFile(file, []byte("123"), 0o600); err != nil {
 		return err
 	}

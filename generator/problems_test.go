@@ -59,9 +59,9 @@ func TestPathWithQuery(t *testing.T) {
 // writeFiles writes a multi-file spec and returns a configuration for its main file, api.yaml.
 func writeFiles(t *testing.T, files map[string]string) generator.Config {
 	t.Helper()
-	folder := t.TempDir()
+	dir := t.TempDir()
 	for name, text := range files {
-		path := filepath.Join(folder, name)
+		path := filepath.Join(dir, name)
 		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 			t.Fatal(err)
 		}
@@ -70,7 +70,7 @@ func writeFiles(t *testing.T, files map[string]string) generator.Config {
 		}
 	}
 	c := defaultConfig()
-	c.Spec = filepath.Join(folder, c.Spec)
+	c.Spec = filepath.Join(dir, c.Spec)
 	return c
 }
 

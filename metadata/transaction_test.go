@@ -170,12 +170,12 @@ func TestTransactionWithUnexaminedTable(t *testing.T) {
 					}
 				}
 
-				column, rival, appended := c.addColumn("a"), c.addColumn("a"), c.append("b")
+				column, otherWriter, appended := c.addColumn("a"), c.addColumn("a"), c.append("b")
 				must(0, c.commit(ctx, column, appended)) // by another node
 				expect(setup.applied, "applied", column, appended)
-				expect(setup.conflict, "conflict", rival, c.append("b"))
-				expect(setup.conflict, "conflict, in another order", c.append("b"), rival)
-				expect(409, "conflict without snapshots", rival, c.setProperty("b"))
+				expect(setup.conflict, "conflict", otherWriter, c.append("b"))
+				expect(setup.conflict, "conflict, in another order", c.append("b"), otherWriter)
+				expect(409, "conflict without snapshots", otherWriter, c.setProperty("b"))
 
 				outdated := c.append("a")
 				must(0, c.commit(ctx, c.append("a")))

@@ -23,8 +23,8 @@ func TestWarehouseWritesAndReads(t *testing.T) {
 		if err := w.Write(t.Context(), &table.File); err != nil {
 			t.Fatal(err)
 		}
-		folder := strings.TrimPrefix(table.Location(), "file://")
-		if files := must(os.ReadDir(folder + "/metadata")); len(files) == 0 != isStaged || len(must(os.ReadDir(folder+"/data"))) != 0 {
+		dir := strings.TrimPrefix(table.Location(), "file://")
+		if files := must(os.ReadDir(dir + "/metadata")); len(files) == 0 != isStaged || len(must(os.ReadDir(dir+"/data"))) != 0 {
 			t.Errorf("staged is %t, and the table has the metadata files %v", isStaged, files)
 		}
 		if isStaged {
@@ -41,26 +41,26 @@ func TestWarehouseWritesAndReads(t *testing.T) {
 
 func TestWarehouseStaysInItsFolders(t *testing.T) {
 	t.Parallel()
-	folder, outside := t.TempDir(), t.TempDir()
-	w := must(metadata.OpenWarehouse([]string{folder}, filepath.Join(folder, "catalog.db")))
+	dir, outside := t.TempDir(), t.TempDir()
+	w := must(metadata.OpenWarehouse([]string{dir}, filepath.Join(dir, "catalog.db")))
 	foreign := tableAt("file://"+outside, false)
 	for _, err := range []error{
-		os.Symlink(outside, folder+"/link"), os.WriteFile(outside+"/t.json", tableAt(w.NewLocation(), false).Content(), 0o600),
-		os.WriteFile(folder+"/foreign.json", foreign.Content(), 0o600),
+		os.Symlink(outside, dir+"/link"), os.WriteFile(outside+"/t.json", tableAt(w.NewLocation(), false).Content(), 0o600),
+		os.WriteFile(dir+"/foreign.json", foreign.Content(), 0o600),
 	} {
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
 	for _, location := range []string{
-		outside + "/t", folder, folder + "2/t", folder + "/../t", folder + "/link/t", folder + "/CATALOG.db-journal", "s3://bucket/t",
-		folder + "/" + strings.Repeat("long/", 300),
+		outside + "/t", dir, dir + "2/t", dir + "/../t", dir + "/link/t", dir + "/CATALOG.db-journal", "s3://bucket/t",
+		dir + "/" + strings.Repeat("long/", 300),
 	} {
 		if got := status(0, w.Write(t.Context(), &tableAt(location, false).File)); got != 400 {
 			t.Errorf("write to %.100s: status %d, want 400", location, got)
 		}
 	}
-	for _, location := range []string{outside + "/t.json", folder + "/link/t.json", folder + "/foreign.json"} {
+	for _, location := range []string{outside + "/t.json", dir + "/link/t.json", dir + "/foreign.json"} {
 		if got := status(w.ParseTable(t.Context(), location)); got != 400 {
 			t.Errorf("register %s: status %d, want 400", location, got)
 		}
@@ -97,9 +97,9 @@ func TestSelectPage(t *testing.T) {
 
 func TestNamespaceLocation(t *testing.T) {
 	t.Parallel()
-	folder := t.TempDir()
+	dir := t.TempDir()
 	second := t.TempDir()
-	w := must(metadata.OpenWarehouse([]string{folder, second}, folder+"/catalog.db"))
+	w := must(metadata.OpenWarehouse([]string{dir, second}, dir+"/catalog.db"))
 	check := func(location string, wantStatus int, wantParent string) {
 		err := w.CheckNamespaceLocation(location)
 		parent, _ := filepath.Split(w.NewLocationIn(location))
@@ -108,11 +108,11 @@ func TestNamespaceLocation(t *testing.T) {
 		}
 	}
 	check("", 200, w.Location())
-	for _, location := range []string{w.Location(), second, "file:" + folder + "/a b"} {
+	for _, location := range []string{w.Location(), second, "file:" + dir + "/a b"} {
 		check(location, 200, location)
 		check(location+"/", 200, location)
 	}
-	for _, location := range []string{"/", "sales", "s3://lake/w", folder + "x", folder + "/a/../b", folder + "/a#b", folder + "/catalog.db"} {
+	for _, location := range []string{"/", "sales", "s3://lake/w", dir + "x", dir + "/a/../b", dir + "/a#b", dir + "/catalog.db"} {
 		check(location, 400, w.Location())
 	}
 }

@@ -31,13 +31,13 @@ func TestHeavyAction(t *testing.T) {
 	}
 	releases, temp := t.TempDir(), t.TempDir()
 	summary := filepath.Join(temp, "summary.md")
-	folder, err := filepath.Abs("../../deploy/conform")
+	dir, err := filepath.Abs("../../deploy/conform")
 	if err != nil {
 		t.Fatal(err)
 	}
 	env := append(os.Environ(),
 		"PROGRAMS=conform", "TARGETS="+runtime.GOOS+"/"+runtime.GOARCH, "RELEASES=file://"+releases, "VERSION=v1.2.3",
-		"GITHUB_ACTION_PATH="+folder, "RUNNER_TEMP="+temp, "GITHUB_STEP_SUMMARY="+summary,
+		"GITHUB_ACTION_PATH="+dir, "RUNNER_TEMP="+temp, "GITHUB_STEP_SUMMARY="+summary,
 		"CONFORM_URL="+startServer(t, `{"idempotency-key-lifetime":"PT0S"}`), "CONFORM_ONLY=server/lifetime")
 	run := func(command string) (string, error) {
 		cmd := exec.CommandContext(t.Context(), "bash", "-e", "-o", "pipefail", "-c", command)

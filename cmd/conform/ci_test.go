@@ -81,10 +81,10 @@ func TestEnvironment(t *testing.T) {
 		_, _ = io.WriteString(w, `{"idempotency-key-lifetime":"P1W"}`)
 	}))
 	defer server.Close()
-	folder := t.TempDir()
+	dir := t.TempDir()
 	for name, value := range map[string]string{
 		"URL": server.URL, "TOKEN": "secret", "HEADER": "X-A: 1\nX-B: 2", "ONLY": "server/lifetime*", "WAIT_READY": "30s",
-		"MARKDOWN": filepath.Join(folder, "summary.md"), "ANNOTATIONS": "true",
+		"MARKDOWN": filepath.Join(dir, "summary.md"), "ANNOTATIONS": "true",
 	} {
 		t.Setenv("CONFORM_"+name, value)
 	}
@@ -92,7 +92,7 @@ func TestEnvironment(t *testing.T) {
 	if exitCode != conformance.ExitPass || !strings.Contains(stdout, "The server passes the selected cases.") {
 		t.Errorf("exit code %d: %s %s", exitCode, stdout, stderr)
 	}
-	if text, err := os.ReadFile(filepath.Join(folder, "summary.md")); err != nil || !strings.Contains(string(text), "| Full | pass | 0 of 1 |") {
+	if text, err := os.ReadFile(filepath.Join(dir, "summary.md")); err != nil || !strings.Contains(string(text), "| Full | pass | 0 of 1 |") {
 		t.Errorf("%v: %s", err, text)
 	}
 	t.Setenv("CONFORM_TIMEOUT", "soon")

@@ -34,16 +34,16 @@ func run(out io.Writer) int {
 }
 
 func runDemo(ctx context.Context, out io.Writer) error {
-	folder, err := os.MkdirTemp("", "onceberg-demo-")
+	dir, err := os.MkdirTemp("", "onceberg-demo-")
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(folder)
-	binary, err := buildServer(ctx, out, folder)
+	defer os.RemoveAll(dir)
+	binary, err := buildServer(ctx, out, dir)
 	if err != nil {
 		return err
 	}
-	url, stop, err := startServer(ctx, binary, folder)
+	url, stop, err := startServer(ctx, binary, dir)
 	if err != nil {
 		return err
 	}

@@ -12,8 +12,8 @@ import (
 )
 
 // startServer starts the server on a free port and returns its URL and a function that stops it.
-func startServer(ctx context.Context, binary, folder string) (url string, stop func() error, err error) {
-	server, err := testproc.Start(exec.Command(binary, "-listen", "127.0.0.1:0", "-folder", filepath.Join(folder, "data")))
+func startServer(ctx context.Context, binary, dir string) (url string, stop func() error, err error) {
+	server, err := testproc.Start(exec.Command(binary, "-listen", "127.0.0.1:0", "-folder", filepath.Join(dir, "data")))
 	if err != nil {
 		return "", nil, err
 	}

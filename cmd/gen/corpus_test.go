@@ -20,12 +20,12 @@ func TestCorpusInit(t *testing.T) {
 	t.Parallel()
 	for _, name := range upstream.Find(t, "corpus/prs") {
 		t.Run(name, func(t *testing.T) {
-			folder := t.TempDir()
-			if r := gen("", "init", "--dir", folder, "--spec", upstream.Path(t, name)); r.code != exitOK || strings.Contains(r.stderr, "raw JSON") {
+			dir := t.TempDir()
+			if r := gen("", "init", "--dir", dir, "--spec", upstream.Path(t, name)); r.code != exitOK || strings.Contains(r.stderr, "raw JSON") {
 				t.Fatalf("%+v", r)
 			}
 			build := exec.CommandContext(t.Context(), "go", "build", "./...")
-			build.Dir, build.Env = folder, append(os.Environ(), "GOWORK=off")
+			build.Dir, build.Env = dir, append(os.Environ(), "GOWORK=off")
 			if out, err := build.CombinedOutput(); err != nil {
 				t.Fatalf("go build: %v\n%s", err, out)
 			}

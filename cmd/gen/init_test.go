@@ -40,19 +40,19 @@ func TestInitErrors(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			folder := t.TempDir()
+			dir := t.TempDir()
 			if test.file != "" {
-				writeFile(t, filepath.Join(folder, test.file), test.text)
+				writeFile(t, filepath.Join(dir, test.file), test.text)
 			}
-			before, err := os.ReadDir(folder)
+			before, err := os.ReadDir(dir)
 			if err != nil {
 				t.Fatal(err)
 			}
-			r := gen("", append([]string{"init", "--dir", folder, "--spec", icebergSpec}, test.args...)...)
+			r := gen("", append([]string{"init", "--dir", dir, "--spec", icebergSpec}, test.args...)...)
 			if r.code != exitError || !strings.Contains(r.stderr, test.want) {
 				t.Errorf("%+v, want %q", r, test.want)
 			}
-			if after, err := os.ReadDir(folder); err != nil || len(after) != len(before) {
+			if after, err := os.ReadDir(dir); err != nil || len(after) != len(before) {
 				t.Errorf("init wrote %v (%v)", after, err)
 			}
 		})

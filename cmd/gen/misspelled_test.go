@@ -8,8 +8,8 @@ import (
 
 func TestMisspelledKeysGetWarnings(t *testing.T) {
 	t.Parallel()
-	folder, config := newShop(t)
-	writeFile(t, filepath.Join(folder, "shop.yaml"), `openapi: 3.1.0
+	dir, config := newShop(t)
+	writeFile(t, filepath.Join(dir, "shop.yaml"), `openapi: 3.1.0
 info: {title: Shop, version: '1'}
 paths:
   /orders:

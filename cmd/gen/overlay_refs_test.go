@@ -113,9 +113,9 @@ func TestOverlaysBehindReferences(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			folder, config := newShop(t, overlayHead+"  - "+strings.Join(c.actions, "\n  - ")+"\n")
-			writeFile(t, filepath.Join(folder, "shop.yaml"), splitSpec)
-			writeFile(t, filepath.Join(folder, "parts", "orders.yaml"), ordersFile)
+			dir, config := newShop(t, overlayHead+"  - "+strings.Join(c.actions, "\n  - ")+"\n")
+			writeFile(t, filepath.Join(dir, "shop.yaml"), splitSpec)
+			writeFile(t, filepath.Join(dir, "parts", "orders.yaml"), ordersFile)
 			code, r := generatedCode(t, "--config", config)
 			for _, want := range c.want {
 				if !strings.Contains(code, want) {
@@ -132,9 +132,9 @@ func TestOverlaysBehindReferences(t *testing.T) {
 // OpenAPI says that such a field has no effect.
 func TestFieldBesideReferenceGetsWarning(t *testing.T) {
 	t.Parallel()
-	folder, config := newShop(t)
-	writeFile(t, filepath.Join(folder, "shop.yaml"), strings.Replace(splitSpec, "responses/Alias'", "responses/Alias', description: d, headers: {}", 1))
-	writeFile(t, filepath.Join(folder, "parts", "orders.yaml"), ordersFile)
+	dir, config := newShop(t)
+	writeFile(t, filepath.Join(dir, "shop.yaml"), strings.Replace(splitSpec, "responses/Alias'", "responses/Alias', description: d, headers: {}", 1))
+	writeFile(t, filepath.Join(dir, "parts", "orders.yaml"), ordersFile)
 	if _, r := generatedCode(t, "--config", config); strings.Count(r.stderr, "ignored") != 1 || !strings.Contains(r.stderr, "headers is ignored because it is next to a $ref") {
 		t.Errorf("%+v", r)
 	}
@@ -169,12 +169,12 @@ components:
 
 // sharedShop writes a project with sharedSpec and an overlay of the given actions, and returns its
 // directory and configuration file.
-func sharedShop(t *testing.T, actions ...string) (folder, config string) {
+func sharedShop(t *testing.T, actions ...string) (dir, config string) {
 	t.Helper()
-	folder, config = newShop(t, overlayHead+"  - "+strings.Join(actions, "\n  - ")+"\n")
-	writeFile(t, filepath.Join(folder, "shop.yaml"), sharedSpec)
-	writeFile(t, filepath.Join(folder, "parts", "orders.yaml"), ordersFile)
-	return folder, config
+	dir, config = newShop(t, overlayHead+"  - "+strings.Join(actions, "\n  - ")+"\n")
+	writeFile(t, filepath.Join(dir, "shop.yaml"), sharedSpec)
+	writeFile(t, filepath.Join(dir, "parts", "orders.yaml"), ordersFile)
+	return dir, config
 }
 
 func TestOverlaysOnSharedTargets(t *testing.T) {
@@ -233,8 +233,8 @@ func TestBrokenReferenceIsNotBlamedOnTheOverlay(t *testing.T) {
 	t.Parallel()
 	const action = `{target: "$.paths['/orders'].post", update: ` + addKey + `}`
 	for _, broken := range []string{"parts/order.yaml#/paths/~1orders", "parts/orders.yaml#/paths/~1order"} {
-		folder, config := sharedShop(t, action, action)
-		writeFile(t, filepath.Join(folder, "shop.yaml"), strings.Replace(sharedSpec, "parts/orders.yaml#/paths/~1orders", broken, 1))
+		dir, config := sharedShop(t, action, action)
+		writeFile(t, filepath.Join(dir, "shop.yaml"), strings.Replace(sharedSpec, "parts/orders.yaml#/paths/~1orders", broken, 1))
 		if r := gen("", "--config", config); r.code == exitOK || strings.Count(r.stderr, "shop.yaml:4:") != 1 || strings.Contains(r.stderr, "matches nothing") {
 			t.Errorf("%+v", r)
 		}

@@ -42,27 +42,27 @@ components:
 
 // newShop writes a project with a spec and overlays, which go in a different directory from the
 // spec.
-func newShop(t *testing.T, overlays ...string) (folder, config string) {
+func newShop(t *testing.T, overlays ...string) (dir, config string) {
 	t.Helper()
-	folder, settings := t.TempDir(), "spec: shop.yaml\nout: api\npackage: api\nmodels: 2\noverlays:\n"
+	dir, settings := t.TempDir(), "spec: shop.yaml\nout: api\npackage: api\nmodels: 2\noverlays:\n"
 	for i, text := range overlays {
 		name := "ours/" + string(rune('a'+i)) + ".yaml"
-		writeFile(t, filepath.Join(folder, name), text)
+		writeFile(t, filepath.Join(dir, name), text)
 		settings += "  - " + name + "\n"
 	}
-	config = filepath.Join(folder, "onceberg.yaml")
+	config = filepath.Join(dir, "onceberg.yaml")
 	writeFile(t, config, settings)
-	writeFile(t, filepath.Join(folder, "shop.yaml"), shopSpec)
-	return folder, config
+	writeFile(t, filepath.Join(dir, "shop.yaml"), shopSpec)
+	return dir, config
 }
 
 func TestOverlays(t *testing.T) {
 	t.Parallel()
-	folder, config := newShop(t, shopOverlay, overlayHead+"  - {target: '$.paths[\"/gifts\"].post.operationId', update: donate}\n")
+	dir, config := newShop(t, shopOverlay, overlayHead+"  - {target: '$.paths[\"/gifts\"].post.operationId', update: donate}\n")
 	if r := gen("", "--config", config); r.code != exitOK || !strings.Contains(r.stdout, "2 operations") || r.stderr != "" {
 		t.Fatalf("generate: %+v", r)
 	}
-	code, err := os.ReadFile(filepath.Join(folder, "api", "server.gen.go"))
+	code, err := os.ReadFile(filepath.Join(dir, "api", "server.gen.go"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -77,15 +77,15 @@ func TestOverlays(t *testing.T) {
 	if r := gen("", "check", "--config", config); r.code != exitOK {
 		t.Errorf("check: %+v", r)
 	}
-	if r := gen("", "check", "--config", config, "--overlays", filepath.Join(folder, "ours/a.yaml")); r.code != exitFindings {
+	if r := gen("", "check", "--config", config, "--overlays", filepath.Join(dir, "ours/a.yaml")); r.code != exitFindings {
 		t.Errorf("check without the second overlay: %+v", r)
 	}
 }
 
 func TestDiffAppliesOverlays(t *testing.T) {
 	t.Parallel()
-	folder, config := newShop(t, shopOverlay)
-	current := filepath.Join(folder, "shop.yaml")
+	dir, config := newShop(t, shopOverlay)
+	current := filepath.Join(dir, "shop.yaml")
 	r := gen(strings.Replace(shopSpec, "name: {type: string}", "name: {type: integer}", 1), "diff", "--config", config, current, "-")
 	if r.code != exitOK || !strings.Contains(r.stdout, "give") || !strings.Contains(r.stdout, "schemas.Gift") {
 		t.Errorf("a change that affects the overlay: %+v", r)

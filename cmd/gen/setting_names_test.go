@@ -76,15 +76,15 @@ func TestHeavyMessagesNameFlagOrKey(t *testing.T) {
 		for command := range strings.FieldsSeq(c.commands) {
 			t.Run(command+" "+c.forFlag, func(t *testing.T) {
 				t.Parallel()
-				folder := t.TempDir()
+				dir := t.TempDir()
 				write := func(name, text string) string {
-					file := filepath.Join(folder, name)
+					file := filepath.Join(dir, name)
 					if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 						t.Fatal(err)
 					}
 					return file
 				}
-				settings := map[string]string{"spec": write("new.yaml", c.spec), "out": filepath.Join(folder, "out")}
+				settings := map[string]string{"spec": write("new.yaml", c.spec), "out": filepath.Join(dir, "out")}
 				if c.key != "" {
 					settings[c.key] = c.value
 				}

@@ -127,11 +127,11 @@ func checkFragments(t *testing.T, text string, fragments ...string) {
 }
 
 // runGo runs the go command in a module, and returns its standard output.
-func runGo(t *testing.T, folder string, args ...string) string {
+func runGo(t *testing.T, dir string, args ...string) string {
 	t.Helper()
 	var problems strings.Builder
 	cmd := exec.CommandContext(t.Context(), "go", args...)
-	cmd.Dir, cmd.Env, cmd.Stderr = folder, append(os.Environ(), "GOWORK=off"), &problems
+	cmd.Dir, cmd.Env, cmd.Stderr = dir, append(os.Environ(), "GOWORK=off"), &problems
 	out, err := cmd.Output()
 	if err != nil {
 		t.Fatalf("go %v: %v\n%s%s", args, err, out, &problems)

@@ -17,14 +17,14 @@ import (
 // testdata/year retries every keyed operation.
 func TestCorpusMaintainersYear(t *testing.T) {
 	t.Parallel()
-	folder := t.TempDir()
-	r := gen("", "init", "--generate", "--dir", folder, "--spec", upstream.Path(t, "iceberg-1.11.0.yaml"))
+	dir := t.TempDir()
+	r := gen("", "init", "--generate", "--dir", dir, "--spec", upstream.Path(t, "iceberg-1.11.0.yaml"))
 	if r.code != exitOK {
 		t.Fatalf("%+v", r)
 	}
-	copyFile := func(from, to string) { writeFile(t, filepath.Join(folder, to), readText(t, from)) }
+	copyFile := func(from, to string) { writeFile(t, filepath.Join(dir, to), readText(t, from)) }
 	copyFile("testdata/year/main.go", "main.go")
-	config := filepath.Join(folder, "onceberg.yaml")
+	config := filepath.Join(dir, "onceberg.yaml")
 
 	var known []string
 	for _, step := range []struct {
@@ -41,10 +41,10 @@ func TestCorpusMaintainersYear(t *testing.T) {
 		{"proposal 17543", func() { copyFile(upstream.Path(t, "corpus/prs/pr17543.yaml"), "rest-catalog-open-api.yaml") }, "dropTableV2"},
 	} {
 		step.change()
-		runGo(t, folder, "generate", "./...")
-		runGo(t, folder, "tool", "gen", "stubs", "--dir", "server", "--all")
-		runGo(t, folder, "test", "-vet=off", "./server")
-		replayed := strings.Fields(runGo(t, folder, "run", "-ldflags=-s", "."))
+		runGo(t, dir, "generate", "./...")
+		runGo(t, dir, "tool", "gen", "stubs", "--dir", "server", "--all")
+		runGo(t, dir, "test", "-vet=off", "./server")
+		replayed := strings.Fields(runGo(t, dir, "run", "-ldflags=-s", "."))
 		if keyed := keyedOperations(t, config); !slices.Equal(replayed, keyed) {
 			t.Fatalf("%s: replayed %v, want %v", step.name, replayed, keyed)
 		}

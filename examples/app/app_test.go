@@ -105,8 +105,8 @@ func TestCatalogIsBehindTheToken(t *testing.T) {
 func TestRollbackKeepsTheFile(t *testing.T) {
 	t.Parallel()
 	e, db := newTestApp(t, false)
-	folder := t.TempDir()
-	closeCatalog, err := mountCatalog(t.Context(), e, e.Group("/api", authenticate(secret)), db, folder)
+	dir := t.TempDir()
+	closeCatalog, err := mountCatalog(t.Context(), e, e.Group("/api", authenticate(secret)), db, dir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -118,8 +118,8 @@ func TestRollbackKeepsTheFile(t *testing.T) {
 	for _, user := range []string{"ben", "ana"} {
 		send(e, `POST /api/v1/namespaces/sales/tables {"name":"orders","schema":{"type":"struct","fields":[]}}`, tokenOf(t, user))
 	}
-	folders, _ := filepath.Glob(folder + "/*/metadata")
-	if files, _ := filepath.Glob(folder + "/*/metadata/*"); len(folders) != 2 || len(files) != 2 {
+	folders, _ := filepath.Glob(dir + "/*/metadata")
+	if files, _ := filepath.Glob(dir + "/*/metadata/*"); len(folders) != 2 || len(files) != 2 {
 		t.Errorf("two creations have left the folders %v with the files %v, want two files", folders, files)
 	}
 }

@@ -20,9 +20,9 @@ const troubleshootingPage = "docs/troubleshooting.md"
 // database and one that doesn't.
 func TestCheckOfSharedKeys(t *testing.T) {
 	t.Parallel()
-	folder := t.TempDir()
+	dir := t.TempDir()
 	for i, database := range []string{"shared.db", "shared.db", "own.db"} {
-		guard, closeGuard, err := sqlguard.Open(t.Context(), "sqlite:"+filepath.Join(folder, database), runtime.Config{HideLifetime: true})
+		guard, closeGuard, err := sqlguard.Open(t.Context(), "sqlite:"+filepath.Join(dir, database), runtime.Config{HideLifetime: true})
 		if err != nil {
 			t.Fatal(err)
 		}

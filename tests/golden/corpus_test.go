@@ -96,11 +96,11 @@ func generatedFiles(t *testing.T, name string, spec []byte, comments generator.D
 	if _, err := generator.Generate(spec, c); err != nil {
 		t.Fatal(err)
 	}
-	return readFolder(t, c.Out)
+	return readDir(t, c.Out)
 }
 
-// readFolder returns the contents of the files in dir, keyed by name.
-func readFolder(t testing.TB, dir string) map[string][]byte {
+// readDir returns the contents of the files in dir, keyed by name.
+func readDir(t testing.TB, dir string) map[string][]byte {
 	t.Helper()
 	entries, err := os.ReadDir(dir)
 	if err != nil {

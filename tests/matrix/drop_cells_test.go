@@ -34,7 +34,7 @@ func (op *operation) withErrorType(r reply) reply {
 	return r
 }
 
-var nameTaken = &event{name: "name-taken", isRival: true, happen: func(w *world) { w.objects[subject] = w.newObject(tables) }}
+var nameTaken = &event{name: "name-taken", isOtherWriter: true, happen: func(w *world) { w.objects[subject] = w.newObject(tables) }}
 
 // missingTableScenarios lose the first attempt's 404. The retry must not drop a table that another
 // client has created in the meantime.

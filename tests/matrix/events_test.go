@@ -7,10 +7,10 @@ import (
 
 // event is something that happens right after the fault, before any retry or check.
 type event struct {
-	name    string
-	happen  func(*world)
-	isRival bool                  // another writer changes the catalog
-	only    func(*operation) bool // optional
+	name          string
+	happen        func(*world)
+	isOtherWriter bool                  // another writer changes the catalog
+	only          func(*operation) bool // optional
 	// onNetwork means that the event affects only reads over the network, which just the client and
 	// the proxy send.
 	onNetwork bool
@@ -40,17 +40,17 @@ var events = append([]*event{
 	{name: "read-fails", happen: func(w *world) { w.failingReads = 1 }},
 	{name: "reads-fail", only: addsFile, happen: func(w *world) { w.readsFailUntil = time.Now().Add(time.Hour) }},
 	{name: "read-is-silent", onNetwork: true, happen: func(w *world) { w.silentReads = 1 }},
-	{name: "rival-commits", isRival: true, happen: commitAsRival},
-	{name: "snapshots-expire", isRival: true, only: addsFile, happen: func(w *world) {
+	{name: "rival-commits", isOtherWriter: true, happen: commitConcurrently},
+	{name: "snapshots-expire", isOtherWriter: true, only: addsFile, happen: func(w *world) {
 		for range 3 { // so that no sequence number or parent reveals the client's snapshot
-			commitAsRival(w)
+			commitConcurrently(w)
 		}
 		if o := w.objects[subject]; o != nil {
 			o.snapshots = o.snapshots[len(o.snapshots)-1:]
 		}
 	}},
-	{name: "name-reused", isRival: true, happen: reuseName},
-	{name: "renamed", isRival: true, happen: moveAway},
+	{name: "name-reused", isOtherWriter: true, happen: reuseName},
+	{name: "renamed", isOtherWriter: true, happen: moveAway},
 }, readEvents...)
 
 func reuseName(w *world) {
@@ -58,7 +58,7 @@ func reuseName(w *world) {
 	w.objects[subject] = w.newObject(w.op.route.kind)
 }
 
-func commitAsRival(w *world) {
+func commitConcurrently(w *world) {
 	o := cmp.Or(w.objects[subject], w.objects[destination])
 	if o == nil {
 		return

@@ -176,7 +176,7 @@ var limits = []*limit{
 		reason: "a store that ignores NoTakeover overwrites the evidence of a lost attempt, so a request that must not run twice does not run again",
 		harm:   blocked, mayExceedControl: true,
 		witness: "echo5/smallest-store/handler-gzip/drop-view/java1.11/crash-before/outage",
-		covers:  func(c cell) bool { return c.ours.counts[unaskedTakeovers] > 0 },
+		covers:  func(c cell) bool { return c.ours.counts[unplannedTakeovers] > 0 },
 	},
 	{
 		reason:  "during a rolling deploy, a node without the guard responds as the control does",

@@ -21,7 +21,7 @@ const (
 
 var readEvents = []*event{
 	lagging("reads-lag", nil, nil),
-	lagging("reads-lag-rival-commits", commitAsRival, func(op *operation) bool { return !op.creates && !freesName(op) }),
+	lagging("reads-lag-rival-commits", commitConcurrently, func(op *operation) bool { return !op.creates && !freesName(op) }),
 	lagging("reads-lag-name-reused", reuseName, freesName),
 	lagging("reads-lag-renamed", moveAway, func(op *operation) bool { return op.creates }),
 	{
@@ -32,7 +32,7 @@ var readEvents = []*event{
 	{name: "outage", only: isCompared, onlyFault: isDistinct, prepare: startOutage, happen: endOutageLater},
 	{name: "outage-begins", only: isDrop, onlyFault: isDistinct, happen: endOutageLater},
 	{name: "never-loads", only: isDrop, onlyFault: isDistinct, prepare: func(w *world) { w.isDamaged = true }, happen: func(*world) {}},
-	{name: "outage-name-reused", isRival: true, only: isDrop, onlyFault: isDistinct, prepare: startOutage, happen: func(w *world) {
+	{name: "outage-name-reused", isOtherWriter: true, only: isDrop, onlyFault: isDistinct, prepare: startOutage, happen: func(w *world) {
 		endOutageLater(w)
 		reuseName(w)
 	}},
@@ -64,10 +64,10 @@ func isDistinct(f *fault) bool {
 
 // lagging returns an event in which all reads return the state from before the first attempt.
 // rival, the concurrent change, may be nil.
-func lagging(name string, rival func(*world), only func(*operation) bool) *event {
-	return &event{name: name, isRival: rival != nil, only: only, onlyFault: isDistinct, prepare: startLag, happen: func(w *world) {
-		if endLagLater(w); rival != nil {
-			rival(w)
+func lagging(name string, otherWriter func(*world), only func(*operation) bool) *event {
+	return &event{name: name, isOtherWriter: otherWriter != nil, only: only, onlyFault: isDistinct, prepare: startLag, happen: func(w *world) {
+		if endLagLater(w); otherWriter != nil {
+			otherWriter(w)
 		}
 	}}
 }

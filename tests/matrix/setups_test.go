@@ -63,7 +63,7 @@ func (n *node) newGuard() *runtime.Guard {
 		cfg.Mode = runtime.ModeTransactional
 		records = &transactionalStore{Store: records, database: n.database, hasCrashed: n.hasCrashed.Load}
 	case n.setup.hasSmallestStore:
-		records = smallestStore{records, func() { n.world.Load().count(unaskedTakeovers) }}
+		records = smallestStore{records, func() { n.world.Load().count(unplannedTakeovers) }}
 	}
 	if n.spec != nil && n.spec.hasConsistentReads {
 		cfg.ConsistentReads = true
@@ -88,15 +88,15 @@ func (n *node) newGuard() *runtime.Guard {
 // interfaces, and ignores a claim's Retry and NoTakeover hints.
 type smallestStore struct {
 	store.Store
-	onUnaskedTakeover func()
+	onUnplannedTakeover func()
 }
 
 func (s smallestStore) Reserve(ctx context.Context, claim store.Claim) (store.Reservation, error) {
-	isUnasked := claim.NoTakeover
+	isUnplanned := claim.NoTakeover
 	claim.Retry, claim.NoTakeover = false, false
 	reservation, err := s.Store.Reserve(ctx, claim)
-	if isUnasked && reservation.TakenOver {
-		s.onUnaskedTakeover()
+	if isUnplanned && reservation.TakenOver {
+		s.onUnplannedTakeover()
 	}
 	return reservation, err
 }
@@ -113,8 +113,8 @@ func TestSetupsTakeEffect(t *testing.T) {
 		"echo5/authorize/pre-stock/create-namespace/java1.12/lost-after/stranger-retries": {handlerRuns: 1, forbidden: 1},
 		"handler/hooks/router-stock/append/java1.12/crash-after/nothing":                  {handlerRuns: 1, reconciliations: 1, durabilityWaits: 1},
 		"echo4/hooks/router-stock/create-view/java1.12/lost-after/nothing":                {handlerRuns: 1, replays: 1, observedReplays: 1},
-		"echo4/defaults/router-stock/append/java1.12/crash-before/nothing":                {handlerRuns: 2, unaskedTakeovers: 0},
-		"echo4/smallest-store/router-stock/append/java1.12/crash-before/nothing":          {handlerRuns: 2, unaskedTakeovers: 1},
+		"echo4/defaults/router-stock/append/java1.12/crash-before/nothing":                {handlerRuns: 2, unplannedTakeovers: 0},
+		"echo4/smallest-store/router-stock/append/java1.12/crash-before/nothing":          {handlerRuns: 2, unplannedTakeovers: 1},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			got := runCell(t, name)

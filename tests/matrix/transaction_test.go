@@ -92,8 +92,8 @@ func (w *world) endWrite(draft catalog, isCommitted bool) {
 	case len(draft.history) > len(w.history):
 		w.counts[rollbacks]++
 	}
-	if w.isRivalWaiting {
-		w.isRivalWaiting = false
+	if w.isOtherWriterWaiting {
+		w.isOtherWriterWaiting = false
 		w.event.happen(w)
 	}
 	<-w.writeLock

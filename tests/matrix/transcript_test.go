@@ -26,7 +26,7 @@ const (
 	reconciliations
 	replays // calls to Config.Replay
 	durabilityWaits
-	unaskedTakeovers // takeovers despite Claim.NoTakeover
+	unplannedTakeovers // takeovers despite Claim.NoTakeover
 	observedReplays
 	subrequests // the guard's reads
 	counters

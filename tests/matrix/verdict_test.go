@@ -117,5 +117,5 @@ func (w *world) isUsable(got response) bool {
 
 // isHarmless reports whether the request can't overwrite a concurrent writer's work.
 func (s scenario) isHarmless() bool {
-	return !s.event.isRival || s.op.addsFile || s.op.creates || s.op.name == "add-column" || s.fault == noFault
+	return !s.event.isOtherWriter || s.op.addsFile || s.op.creates || s.op.name == "add-column" || s.fault == noFault
 }

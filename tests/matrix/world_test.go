@@ -48,8 +48,8 @@ type world struct {
 	retryAfter string
 
 	// writeLock is held from a transaction's first write until it ends.
-	writeLock      chan struct{}
-	isRivalWaiting bool
+	writeLock            chan struct{}
+	isOtherWriterWaiting bool
 }
 
 // objectAge is how long before the operation the subject was last changed.
@@ -101,7 +101,7 @@ func (w *world) runEvent() {
 	w.logf("fault %s, event %s", w.fault.name, w.event.name)
 	w.locked(func() {
 		w.hasEvent = true
-		if w.isRivalWaiting = w.event.isRival && len(w.writeLock) > 0; !w.isRivalWaiting {
+		if w.isOtherWriterWaiting = w.event.isOtherWriter && len(w.writeLock) > 0; !w.isOtherWriterWaiting {
 			w.event.happen(w)
 		}
 	})

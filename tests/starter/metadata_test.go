@@ -38,11 +38,11 @@ func checkUnknownMembers(t *testing.T, url string) {
 
 // checkLargeTable commits to a table with many snapshots, and checks that the idempotency records
 // stay small. folder is the server's data directory.
-func checkLargeTable(t *testing.T, url, folder string) {
+func checkLargeTable(t *testing.T, url, dir string) {
 	t.Helper()
 	url += "/v1/namespaces/team"
-	file := filepath.Join(folder, "large.json")
-	if err := os.WriteFile(file, metadatatest.WithSnapshots(folder+"/large", 2, 5000), 0o600); err != nil {
+	file := filepath.Join(dir, "large.json")
+	if err := os.WriteFile(file, metadatatest.WithSnapshots(dir+"/large", 2, 5000), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	send(t, http.MethodPost, url+"/register", uuid.Must(uuid.NewV7()).String(), fmt.Sprintf(`{"name": "large", "metadata-location": %q}`, file))
@@ -53,7 +53,7 @@ func checkLargeTable(t *testing.T, url, folder string) {
 			t.Fatalf("%d, replayed %q: %.300s", got.status, got.replayed, got.body)
 		}
 	}
-	db, err := sqlstore.OpenDB(t.Context(), "sqlite:"+filepath.Join(folder, "catalog.db"), sqlstore.Options{})
+	db, err := sqlstore.OpenDB(t.Context(), "sqlite:"+filepath.Join(dir, "catalog.db"), sqlstore.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

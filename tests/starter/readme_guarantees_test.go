@@ -28,7 +28,7 @@ var guarantees = map[string][]func(*deployment){
 	"by another user":                          {retryAsOtherUser},
 	"after a conflict":                         {retryAfterConflict},
 	"after a 5xx or a crash":                   {retryAfterFailure, retryAfterCrash},
-	"after a failure and a concurrent commit":  {retryAfterRival, retryAppliedAfterRival},
+	"after a failure and a concurrent commit":  {retryAfterOtherCommit, retryAppliedAfterOtherCommit},
 	"with an expired token":                    {retryWithExpiredToken, retryRunningWithExpiredToken, retryConflictWithExpiredToken},
 	"without a key, as DuckDB does":            {repeatWithoutKey},
 	"without a key, and with an expired token": {repeatWithExpiredToken},
@@ -63,7 +63,7 @@ func checkGuarantees(t *testing.T, deploy func(*deployment)) {
 	}
 }
 
-var firstAppend, rivalAppend = appendSnapshot(1, 1, "null"), appendSnapshot(2, 1, "null")
+var firstAppend, concurrentAppend = appendSnapshot(1, 1, "null"), appendSnapshot(2, 1, "null")
 
 func retryAfterLostResponse(d *deployment) {
 	first := d.commit(0, d.key, firstAppend, http.StatusOK)
@@ -98,7 +98,7 @@ func reuseKey(d *deployment) {
 // The generated server rolls back and releases the key, whereas the existing server can't know the
 // outcome.
 func reuseKeyAfterFailure(d *deployment) {
-	d.failWithoutEffect(rivalAppend)
+	d.failWithoutEffect(concurrentAppend)
 	key := d.key
 	if !d.isGenerated {
 		d.commit(1, key, firstAppend, http.StatusUnprocessableEntity)
@@ -120,8 +120,8 @@ func retryAsOtherUser(d *deployment) {
 
 func retryAfterConflict(d *deployment) {
 	d.commit(0, "", firstAppend, http.StatusOK)
-	first := d.commit(0, d.key, rivalAppend, http.StatusConflict)
-	d.wantReplay(first, d.commit(1, d.key, rivalAppend, http.StatusConflict))
+	first := d.commit(0, d.key, concurrentAppend, http.StatusConflict)
+	d.wantReplay(first, d.commit(1, d.key, concurrentAppend, http.StatusConflict))
 }
 
 func retryAfterFailure(d *deployment) {
@@ -147,7 +147,7 @@ func retryAfterCrash(d *deployment) {
 	d.commit(1, d.key, firstAppend, http.StatusOK)
 }
 
-func retryAfterRival(d *deployment) {
+func retryAfterOtherCommit(d *deployment) {
 	d.commit(0, "", firstAppend, http.StatusOK)
 	d.failWithoutEffect(appendSnapshot(3, 2, "1"))
 	d.commit(0, "", appendSnapshot(2, 2, "1"), http.StatusOK)
@@ -156,7 +156,7 @@ func retryAfterRival(d *deployment) {
 }
 
 // The generated server rolls back a failed append, so there a keyless attempt has to apply it.
-func retryAppliedAfterRival(d *deployment) {
+func retryAppliedAfterOtherCommit(d *deployment) {
 	d.faults <- func() bool { return false }
 	send(d.t, http.MethodPost, d.tables[0], d.key, firstAppend)
 	if d.isGenerated {
@@ -183,14 +183,14 @@ func retryRunningWithExpiredToken(d *deployment) {
 
 func retryConflictWithExpiredToken(d *deployment) {
 	d.commit(0, "", firstAppend, http.StatusOK)
-	d.commit(0, d.key, rivalAppend, http.StatusConflict)
-	d.commitAs("expired", 1, d.key, rivalAppend, http.StatusUnauthorized)
+	d.commit(0, d.key, concurrentAppend, http.StatusConflict)
+	d.commitAs("expired", 1, d.key, concurrentAppend, http.StatusUnauthorized)
 }
 
 func repeatWithoutKey(d *deployment) {
 	d.commit(0, "", firstAppend, http.StatusOK)
 	d.commit(1, "", firstAppend, http.StatusOK)
-	d.commit(1, "", rivalAppend, http.StatusConflict)
+	d.commit(1, "", concurrentAppend, http.StatusConflict)
 }
 
 func repeatWithExpiredToken(d *deployment) {

@@ -45,36 +45,36 @@ func TestReadmeGeneratedServer(t *testing.T) {
 	generated, function := blocks[2], blocks[3]
 	wiring := blocks[4]
 	curl, replay := blocks[5], blocks[6]
-	folder, data := testproc.StableDir(t), t.TempDir()
+	dir, data := testproc.StableDir(t), t.TempDir()
 
-	runInit(t, folder, replaceOnce(t, commands, "go run . ", "")) // the test needs the program, and a free port
-	checkExcerpt(t, "replace "+imports.Module+" => ", manual.Read(t, folder, "go.mod"))
-	checkExcerpt(t, spec, manual.Read(t, folder, "rest-catalog-open-api.yaml"))
-	checkGeneratedCode(t, generated, folder)
-	checkExcerpt(t, wiring, manual.Read(t, folder, "server.go")+manual.Read(t, folder, "router.go"))
-	if !strings.Contains(manual.Read(t, folder, "namespaces.go"), function) {
+	runInit(t, dir, replaceOnce(t, commands, "go run . ", "")) // the test needs the program, and a free port
+	checkExcerpt(t, "replace "+imports.Module+" => ", manual.Read(t, dir, "go.mod"))
+	checkExcerpt(t, spec, manual.Read(t, dir, "rest-catalog-open-api.yaml"))
+	checkGeneratedCode(t, generated, dir)
+	checkExcerpt(t, wiring, manual.Read(t, dir, "server.go")+manual.Read(t, dir, "router.go"))
+	if !strings.Contains(manual.Read(t, dir, "namespaces.go"), function) {
 		t.Fatalf("namespaces.go lacks:\n%s", function)
 	}
-	writeFile(t, folder, "hooks.go", manual.Read(t, "testdata", "starter_hooks.go"))
-	binary := buildProject(t, folder)
+	writeFile(t, dir, "hooks.go", manual.Read(t, "testdata", "starter_hooks.go"))
+	binary := buildProject(t, dir)
 
 	url := serveUntilInterrupt(t, binary, data)
 	curl = replaceOnce(t, curl, readmeURL, url)
 	const mark = "Idempotency-Replayed: true\n"
 	for _, want := range []string{replaceOnce(t, replay, mark, ""), replay} {
-		got := strings.ReplaceAll(execute(t, folder, "sh", "-c", curl), "\r", "") + "\n"
+		got := strings.ReplaceAll(execute(t, dir, "sh", "-c", curl), "\r", "") + "\n"
 		if checkExcerpt(t, want, got); strings.Contains(got, mark) != (want == replay) {
 			t.Errorf("want\n%s\ngot\n%s", want, got)
 		}
 	}
-	checkStarter(t, folder, url, data)
+	checkStarter(t, dir, url, data)
 	checkLargeTable(t, url, data)
 	checkStartWhileLocked(t, binary, data)
 	checkGuarantees(t, func(d *deployment) { deployGenerated(d, binary) })
 
-	compact := followSpecUpdate(t, folder)
-	insertAfter(t, folder, "server.go", "return catalog.API{\n", compact)
-	updated := buildProject(t, folder)
+	compact := followSpecUpdate(t, dir)
+	insertAfter(t, dir, "server.go", "return catalog.API{\n", compact)
+	updated := buildProject(t, dir)
 	checkNewOperation(t, updated)
 	followConformanceRun(t, serveUntilInterrupt(t, updated, t.TempDir()))
 }
@@ -83,11 +83,11 @@ func TestReadmeGeneratedServer(t *testing.T) {
 // where the go:generate line ends up in a subdirectory.
 func TestHeavyDocumentedOwnApplication(t *testing.T) {
 	t.Parallel()
-	folder := testproc.StableDir(t)
-	writeFile(t, folder, "main.go", "package main\n\nimport \"github.com/labstack/echo/v4\"\n\nfunc main() { echo.New() }\n")
-	execute(t, folder, "go", "mod", "init", "acme/lake")
-	runInit(t, folder, generatorCommand(t, "gen init --generate"))
-	followSpecUpdate(t, folder)
+	dir := testproc.StableDir(t)
+	writeFile(t, dir, "main.go", "package main\n\nimport \"github.com/labstack/echo/v4\"\n\nfunc main() { echo.New() }\n")
+	execute(t, dir, "go", "mod", "init", "acme/lake")
+	runInit(t, dir, generatorCommand(t, "gen init --generate"))
+	followSpecUpdate(t, dir)
 }
 
 // TestHeavyDocumentedOwnSpec runs the commands from the generator's page in a directory that
@@ -95,34 +95,34 @@ func TestHeavyDocumentedOwnApplication(t *testing.T) {
 func TestHeavyDocumentedOwnSpec(t *testing.T) {
 	t.Parallel()
 	command := generatorCommand(t, "gen --spec my-spec.yaml")
-	folder := testproc.StableDir(t)
-	writeFile(t, folder, "my-spec.yaml", manual.Read(t, root, "spec/rest-catalog-open-api.yaml"))
-	printed := execute(t, folder, "sh", "-ec", `exec 2>&1; gen() { "$0" "$@"; }; `+command, buildGen(t))
+	dir := testproc.StableDir(t)
+	writeFile(t, dir, "my-spec.yaml", manual.Read(t, root, "spec/rest-catalog-open-api.yaml"))
+	printed := execute(t, dir, "sh", "-ec", `exec 2>&1; gen() { "$0" "$@"; }; `+command, buildGen(t))
 	if strings.Contains(printed, "onceberg.yaml") || strings.Contains(printed, "models is not set") {
 		t.Errorf("gen asks for a file or for the version of the types:\n%s", printed)
 	}
-	checkExcerpt(t, "package catalog\n) handleCreateNamespace(", manual.Read(t, folder, "catalog/handlers.gen.go"))
+	checkExcerpt(t, "package catalog\n) handleCreateNamespace(", manual.Read(t, dir, "catalog/handlers.gen.go"))
 
 	setUp := generatorCommand(t, "gen init --generate --spec my-spec.yaml")
-	printed = runInit(t, folder, strings.Replace(setUp, "my-spec.yaml", `"$folder/my-spec.yaml"`, 1))
+	printed = runInit(t, dir, strings.Replace(setUp, "my-spec.yaml", `"$folder/my-spec.yaml"`, 1))
 	if !strings.Contains(printed, "rest-catalog-open-api.yaml, a copy of ") {
 		t.Errorf("gen does not say that it has copied the spec:\n%s", printed)
 	}
-	execute(t, folder, "go", "build", quickBuild, "./...")
+	execute(t, dir, "go", "build", quickBuild, "./...")
 }
 
 // runInit runs shell commands that call "gen init" for folder, and returns their output. gen runs
 // from the checkout here, because package install covers "make install".
-func runInit(t *testing.T, folder, commands string) string {
+func runInit(t *testing.T, dir, commands string) string {
 	t.Helper()
 	const start = `checkout=$PWD program=$0 folder=$1; cd "$folder"; gen() { (cd "$checkout" && "$program" "$@" --dir "$folder"); }; `
-	return execute(t, root, "sh", "-ec", start+commands, buildGen(t), folder)
+	return execute(t, root, "sh", "-ec", start+commands, buildGen(t), dir)
 }
 
 // checkGeneratedCode checks that each part of excerpt appears verbatim in the generated package.
-func checkGeneratedCode(t *testing.T, excerpt, folder string) {
+func checkGeneratedCode(t *testing.T, excerpt, dir string) {
 	t.Helper()
-	code := manual.Read(t, folder, "catalog/operations.gen.go") + manual.Read(t, folder, "catalog/handlers.gen.go")
+	code := manual.Read(t, dir, "catalog/operations.gen.go") + manual.Read(t, dir, "catalog/handlers.gen.go")
 	for part := range strings.SplitSeq(excerpt, manual.Omission) {
 		if !strings.Contains(code, part) {
 			t.Errorf("the generated code lacks:\n%s", part)
@@ -132,9 +132,9 @@ func checkGeneratedCode(t *testing.T, excerpt, folder string) {
 
 // checkSettings checks that onceberg.yaml begins with the documented settings, ignoring comments
 // and blank lines.
-func checkSettings(t *testing.T, settings, folder string) {
+func checkSettings(t *testing.T, settings, dir string) {
 	t.Helper()
-	written := regexp.MustCompile(`(?m)^(#.*)?\n`).ReplaceAllString(manual.Read(t, folder, "onceberg.yaml"), "")
+	written := regexp.MustCompile(`(?m)^(#.*)?\n`).ReplaceAllString(manual.Read(t, dir, "onceberg.yaml"), "")
 	if !strings.HasPrefix(written, settings) {
 		t.Errorf("the manual shows\n%s\nbut onceberg.yaml has\n%s", settings, written)
 	}
@@ -145,7 +145,7 @@ func checkSettings(t *testing.T, settings, folder string) {
 
 // followSpecUpdate adds the exercise's operation to the project's spec, and returns the documented
 // code that implements it.
-func followSpecUpdate(t *testing.T, folder string) (function string) {
+func followSpecUpdate(t *testing.T, dir string) (function string) {
 	t.Helper()
 	blocks := newOperation.blocks(t, 6)
 	settings, operation := blocks[0], blocks[1]
@@ -153,20 +153,20 @@ func followSpecUpdate(t *testing.T, folder string) (function string) {
 	if inReadme := updateSpec.blocks(t, 1)[0]; inReadme != commands {
 		t.Errorf("the README shows\n%s\nbut the exercise runs\n%s", inReadme, commands)
 	}
-	checkSettings(t, settings, folder)
-	execute(t, folder, "grep", "-rq", "--include=*.go", "^"+newOperation.span(t, "//go:generate"), ".")
+	checkSettings(t, settings, dir)
+	execute(t, dir, "grep", "-rq", "--include=*.go", "^"+newOperation.span(t, "//go:generate"), ".")
 
-	execute(t, folder, "sh", "-ec", newOperation.span(t, "cp "))
-	insertAfter(t, folder, "new.yaml", "\npaths:\n", operation)
-	printed := execute(t, folder, "sh", "-ec", "exec 2>&1; "+commands)
+	execute(t, dir, "sh", "-ec", newOperation.span(t, "cp "))
+	insertAfter(t, dir, "new.yaml", "\npaths:\n", operation)
+	printed := execute(t, dir, "sh", "-ec", "exec 2>&1; "+commands)
 	checkExcerpt(t, output, printed)
 	advice := regexp.MustCompile(`compact has no rule.* add "(.*)" under rules in \S*onceberg.yaml`).FindStringSubmatch(printed)
 	if advice == nil {
 		t.Fatalf("gen does not say how to add the rule:\n%s", printed)
 	}
 
-	insertAfter(t, folder, "onceberg.yaml", "\nrules:\n", "  "+advice[1]+"\n")
-	printed = execute(t, folder, "sh", "-ec", newOperation.span(t, "go generate")+" 2>&1")
+	insertAfter(t, dir, "onceberg.yaml", "\nrules:\n", "  "+advice[1]+"\n")
+	printed = execute(t, dir, "sh", "-ec", newOperation.span(t, "go generate")+" 2>&1")
 	if strings.Contains(printed, "warning") {
 		t.Errorf("gen warns although the settings have the rule:\n%s", printed)
 	}
@@ -249,7 +249,7 @@ func deployGenerated(d *deployment, binary string) {
 // generated by plain oapi-codegen.
 func TestHeavyDocumentedExistingServer(t *testing.T) {
 	t.Parallel()
-	lines, folder := addGuard.blocks(t, 1)[0], testproc.StableDir(t)
+	lines, dir := addGuard.blocks(t, 1)[0], testproc.StableDir(t)
 	_, forHTTP, _ := strings.Cut(manual.Read(t, root, addGuard.page), "\n### net/http and chi\n")
 	block := manual.CodeBlock.FindStringSubmatch(forHTTP)
 	if block == nil {
@@ -260,26 +260,26 @@ func TestHeavyDocumentedExistingServer(t *testing.T) {
 	checkExcerpt(t, httpLines, manual.Read(t, root+"/internal/testkit/txcatalog", "nodes.go"))
 	checkExcerpt(t, httpLines, strings.NewReplacer("{{$operations}}", "runtime.IcebergOperations()", "{{$arguments}}", "guard").
 		Replace(manual.Read(t, root+"/cmd/gen/internal/starter/templates", "instructions.txt.tmpl")))
-	if err := os.CopyFS(folder, os.DirFS("testdata/existing")); err != nil {
+	if err := os.CopyFS(dir, os.DirFS("testdata/existing")); err != nil {
 		t.Fatal(err)
 	}
-	execute(t, folder, "go", "mod", "init", "acme/lake")
-	printed := execute(t, root, buildGen(t), "init", "--dir", folder)
+	execute(t, dir, "go", "mod", "init", "acme/lake")
+	printed := execute(t, root, buildGen(t), "init", "--dir", dir)
 	checkExcerpt(t, lines, printed)
-	checkExcerpt(t, "replace "+imports.Module+" => ", manual.Read(t, folder, "go.mod"))
+	checkExcerpt(t, "replace "+imports.Module+" => ", manual.Read(t, dir, "go.mod"))
 
 	importLines := strings.Join(regexp.MustCompile(`(?m)^\t".*"\n`).FindAllString(printed, -1), "")
-	source := replaceOnce(t, manual.Read(t, folder, "main.go"), "import (\n", "import (\n"+importLines)
+	source := replaceOnce(t, manual.Read(t, dir, "main.go"), "import (\n", "import (\n"+importLines)
 	source = replaceOnce(t, source, "e.Use(authenticate)\n", "e.Use(authenticate)\n"+lines)
 	// The snippet sets no principals, so only the conformance suite runs with them.
 	source = replaceOnce(t, source, `c.Set("user", user)`,
 		`if os.Getenv("PRINCIPALS") != "" { c.SetRequest(r.WithContext(runtime.WithPrincipal(r.Context(), user))) }`)
-	writeFile(t, folder, "main.go", source)
-	binary := buildProject(t, folder)
+	writeFile(t, dir, "main.go", source)
+	binary := buildProject(t, dir)
 	checkGuarantees(t, func(d *deployment) { deployExisting(d, binary) })
 
 	cmd := exec.Command(binary)
-	cmd.Dir, cmd.Env = folder, append(os.Environ(), "PRINCIPALS=true")
+	cmd.Dir, cmd.Env = dir, append(os.Environ(), "PRINCIPALS=true")
 	url, _ := testproc.Serve(t, cmd)
 	conformance.Test(t, conformance.Target{URL: url + "/iceberg", Token: validToken, SecondToken: "token-of-second"}, conformance.Options{Strict: true, Pause: time.Millisecond})
 }
@@ -371,9 +371,9 @@ func generatorCommand(t *testing.T, prefix string) string {
 }
 
 // insertAfter inserts text into a file after anchor, which must occur exactly once.
-func insertAfter(t *testing.T, folder, name, anchor, text string) {
+func insertAfter(t *testing.T, dir, name, anchor, text string) {
 	t.Helper()
-	writeFile(t, folder, name, replaceOnce(t, manual.Read(t, folder, name), anchor, anchor+text))
+	writeFile(t, dir, name, replaceOnce(t, manual.Read(t, dir, name), anchor, anchor+text))
 }
 
 // checkExcerpt checks that text contains the lines of excerpt in order.
@@ -395,9 +395,9 @@ func replaceOnce(t *testing.T, text, old, replacement string) string {
 	return strings.Replace(text, old, replacement, 1)
 }
 
-func writeFile(t *testing.T, folder, name, text string) {
+func writeFile(t *testing.T, dir, name, text string) {
 	t.Helper()
-	if err := os.WriteFile(filepath.Join(folder, name), []byte(text), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -10,7 +10,7 @@ import (
 
 // checkPartialRepeats checks that a commit whose snapshot already exists gets 200 only if all its
 // updates are in effect, and never gets a 4xx.
-func checkPartialRepeats(t *testing.T, url, folder string) {
+func checkPartialRepeats(t *testing.T, url, dir string) {
 	t.Helper()
 	post := func(want int, path, body string) {
 		t.Helper()
@@ -35,7 +35,7 @@ func checkPartialRepeats(t *testing.T, url, folder string) {
 		{"action":"set-current-schema","schema-id":-1},
 		{"action":"add-spec","spec":{"spec-id":0,"fields":[]}},{"action":"set-default-spec","spec-id":-1},
 		{"action":"add-sort-order","sort-order":{"order-id":0,"fields":[]}},{"action":"set-default-sort-order","sort-order-id":-1}`
-	setLocation := fmt.Sprintf(`{"action":"set-location","location":%q}`, folder+"/t")
+	setLocation := fmt.Sprintf(`{"action":"set-location","location":%q}`, dir+"/t")
 	first, second := add(1, ""), add(2, `"parent-snapshot-id":1,`)
 
 	post(200, "/v1/namespaces", `{"namespace":["n"]}`)

@@ -45,10 +45,10 @@ func TestHeavyInit(t *testing.T) {
 				t.Skip("the other routers are tried only without -short")
 			}
 			t.Parallel()
-			folder, data := filepath.Join(testproc.StableDir(t), "team", "server"), t.TempDir()
-			execute(t, root, buildGen(t), "init", "--dir", folder, "--router", router)
-			url := serveUntilInterrupt(t, buildProject(t, folder), data)
-			checkStarter(t, folder, url, data)
+			dir, data := filepath.Join(testproc.StableDir(t), "team", "server"), t.TempDir()
+			execute(t, root, buildGen(t), "init", "--dir", dir, "--router", router)
+			url := serveUntilInterrupt(t, buildProject(t, dir), data)
+			checkStarter(t, dir, url, data)
 			if !testing.Short() {
 				conformance.Test(t, conformance.Target{URL: url}, conformance.Options{Strict: true, Pause: time.Millisecond})
 			}
@@ -58,10 +58,10 @@ func TestHeavyInit(t *testing.T) {
 
 // checkStarter checks a running starter server whose source is in folder and whose tables are in
 // data.
-func checkStarter(t *testing.T, folder, url, data string) {
+func checkStarter(t *testing.T, dir, url, data string) {
 	t.Helper()
 	forbidden := slices.Concat(imports.Iceberg, imports.Clouds, imports.Generators)
-	for _, dependency := range imports.All(t, folder, "./...") {
+	for _, dependency := range imports.All(t, dir, "./...") {
 		if slices.ContainsFunc(forbidden, func(name string) bool { return imports.Includes(name, dependency) }) {
 			t.Errorf("the server of a team must not depend on %s", dependency)
 		}
@@ -190,10 +190,10 @@ func checkConfig(t *testing.T, url string) {
 }
 
 // execute runs a command in folder with GOWORK=off, and returns its standard output.
-func execute(t *testing.T, folder, name string, args ...string) string {
+func execute(t *testing.T, dir, name string, args ...string) string {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), name, args...)
-	cmd.Dir = folder
+	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "GOWORK=off")
 	return testproc.Output(t, cmd)
 }

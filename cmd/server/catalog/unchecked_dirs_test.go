@@ -16,11 +16,11 @@ func TestUncheckedFolders(t *testing.T) {
 		"from a release without claims":     func(c tenants) { c.forget("iceberg_claims") },
 		"from a server without credentials": func(tenants) {},
 	} {
-		t.Run(name, func(t *testing.T) { testUncheckedFolders(t, upgrade) })
+		t.Run(name, func(t *testing.T) { testUncheckedDirs(t, upgrade) })
 	}
 }
 
-func testUncheckedFolders(t *testing.T, upgrade func(c tenants)) {
+func testUncheckedDirs(t *testing.T, upgrade func(c tenants)) {
 	onAllTenants(t, func(t *testing.T, c tenants) {
 		w, before := c.config.Warehouse, c.withoutCredentials()
 		create := func(who, name, dir string, files ...string) {

@@ -48,13 +48,13 @@ func main() {
 
 // run appends rows with and without idempotency keys, and prints the results to out.
 func run(ctx context.Context, out io.Writer) error {
-	folder, err := os.MkdirTemp("", "onceberg-demo-")
+	dir, err := os.MkdirTemp("", "onceberg-demo-")
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(folder)
+	defer os.RemoveAll(dir)
 	fmt.Fprintln(out, "Building the catalog server")
-	url, stop, err := startServer(ctx, folder)
+	url, stop, err := startServer(ctx, dir)
 	if err != nil {
 		return err
 	}
@@ -88,15 +88,15 @@ func run(ctx context.Context, out io.Writer) error {
 }
 
 // startServer builds and starts the catalog server, keeping its files in the given directory.
-func startServer(ctx context.Context, folder string) (url string, stop func(), err error) {
-	binary := filepath.Join(folder, "server")
+func startServer(ctx context.Context, dir string) (url string, stop func(), err error) {
+	binary := filepath.Join(dir, "server")
 	// Unlike "go build", "go run" keeps the linked binary in the build cache. With -exec cp, it
 	// copies the binary instead of running it.
 	build := exec.CommandContext(ctx, "go", "run", "-exec", "cp", "github.com/onceberg/onceberg/cmd/server", binary)
 	if output, err := build.CombinedOutput(); err != nil {
 		return "", nil, fmt.Errorf("build the server: %w\n%s", err, output)
 	}
-	cmd := exec.CommandContext(ctx, binary, "--listen", "127.0.0.1:0", "--data-folder", filepath.Join(folder, "data"),
+	cmd := exec.CommandContext(ctx, binary, "--listen", "127.0.0.1:0", "--data-folder", filepath.Join(dir, "data"),
 		"--idempotency.enabled", "--log.level", "error")
 	cmd.Stderr = os.Stderr
 	server, err := testproc.Start(cmd)

@@ -93,7 +93,7 @@ var rules = []rule{
 		places: "Snapshot.snapshot-id Snapshot.parent-snapshot-id SnapshotReference.snapshot-id AssertRefSnapshotId.snapshot-id " +
 			"RemoveSnapshotsUpdate.snapshot-ids[] StatisticsFile.snapshot-id RemoveStatisticsUpdate.snapshot-id " +
 			"PartitionStatisticsFile.snapshot-id RemovePartitionStatisticsUpdate.snapshot-id",
-		links: "snapshot-id parent-snapshot-id snapshot-ids", notAdded: true, more: []value{{"negative", number(-firstInexactFloat)}}, mayReject: "zero negative",
+		links: "snapshot-id parent-snapshot-id snapshot-ids", notAdded: true, more: []value{{"negative", number(-firstInexactInteger)}}, mayReject: "zero negative",
 		reason: "a snapshot ID is any long, but the table spec recommends positive ones",
 	},
 	{places: "SetStatisticsUpdate.snapshot-id BlobMetadata.snapshot-id", fixed: true, reason: "it changes with the snapshot ID of the statistics file"},
@@ -136,7 +136,7 @@ var rules = []rule{
 
 	// Snapshots and refs.
 	{
-		places: "Snapshot.sequence-number", requiredFrom: 2, notAdded: true, only: []value{{"large", number(firstInexactFloat)}}, mayReject: "*",
+		places: "Snapshot.sequence-number", requiredFrom: 2, notAdded: true, only: []value{{"large", number(firstInexactInteger)}}, mayReject: "*",
 		reason: "formats 2 and 3 require a number above the last one, and a server may insist on the next one",
 	},
 	{places: "Snapshot.first-row-id", requiredFrom: 3, fixed: true, reason: "format 3 requires the next row ID of the table"},

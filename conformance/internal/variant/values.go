@@ -19,8 +19,8 @@ type value struct {
 }
 
 const (
-	// firstInexactFloat is the smallest positive integer that a float64 can't represent.
-	firstInexactFloat = 1<<53 + 1
+	// firstInexactInteger is the smallest positive integer that a float64 can't represent.
+	firstInexactInteger = 1<<53 + 1
 	// unicodeText contains two-, three- and four-byte UTF-8 characters.
 	unicodeText     = "grün 雪 🧊"
 	punctuationText = `Conform.a-b/c d'e%"`
@@ -69,7 +69,7 @@ func integerBoundaries(of schema) []value {
 	if n, ok := of.keywords["maximum"].(int); ok {
 		highest.json = number(int64(n))
 	} else if of.keywords["format"] == "int64" {
-		return []value{highest, {"large", number(firstInexactFloat)}, lowest}
+		return []value{highest, {"large", number(firstInexactInteger)}, lowest}
 	}
 	return []value{highest, lowest}
 }

@@ -12,8 +12,8 @@ func TestFirstAppendKeepsTheRowsOfARival(t *testing.T) {
 	const (
 		replace = `{"action":"set-current-schema","schema-id":0},{"action":"set-default-spec","spec-id":0},` +
 			`{"action":"set-default-sort-order","sort-order-id":0}`
-		removeMain = `{"action":"remove-snapshot-ref","ref-name":"main"}`
-		seenRival  = `{"type":"assert-ref-snapshot-id","ref":"main","snapshot-id":1}`
+		removeMain      = `{"action":"remove-snapshot-ref","ref-name":"main"}`
+		seenOtherWriter = `{"type":"assert-ref-snapshot-id","ref":"main","snapshot-id":1}`
 	)
 	for version := 1; version <= 3; version++ {
 		add := func(id, parent, sequence int64) string {
@@ -34,12 +34,12 @@ func TestFirstAppendKeepsTheRowsOfARival(t *testing.T) {
 			"no requirement":        {"", late, true},
 			"parent -1":             {"", join(add(2, -1, 1), setRef("main", 2, "")), true},
 			"other requirement":     {`{"type":"assert-current-schema-id","current-schema-id":0}`, late, true},
-			"other branch":          {seenRival, join(add(2, 0, 1), setRef("audit", 2, "")), true},
+			"other branch":          {seenOtherWriter, join(add(2, 0, 1), setRef("audit", 2, "")), true},
 			"two appends":           {"", join(add(2, 0, 1), add(3, 2, 2), setRef("main", 3, "")), true},
 			"with a schema":         {"", join(`{"action":"set-current-schema","schema-id":0}`, late), true},
 			"replacement":           {"", join(removeMain, late), false},
 			"replaced while empty":  {"", join(replace, late), false},
-			"writer has seen rival": {seenRival, late, false},
+			"writer has seen rival": {seenOtherWriter, late, false},
 			"new branch":            {"", join(add(2, 0, 1), setRef("new", 2, ""), add(3, 2, 2), setRef("new", 3, "")), false},
 			"ordinary append":       {"", join(add(2, 1, 2), setRef("main", 2, "")), false},
 		} {

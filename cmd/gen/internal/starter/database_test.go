@@ -52,7 +52,7 @@ func TestLinesFitDatabase(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			test.files["go.mod"] = goMod + test.modLines
-			p, err := Plan(t.Context(), Options{Folder: filepath.Join(newFolder(t, test.files), test.dir), Generate: !test.isPlain})
+			p, err := Plan(t.Context(), Options{Folder: filepath.Join(newDir(t, test.files), test.dir), Generate: !test.isPlain})
 			if err != nil {
 				t.Fatal(err)
 			}

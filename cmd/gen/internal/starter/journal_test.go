@@ -36,7 +36,7 @@ func TestFailureKeepsFilesOfOthers(t *testing.T) {
 
 func TestFailedRestoreKeepsBackup(t *testing.T) {
 	t.Parallel()
-	root := newFolder(t, map[string]string{"vendor/patched.go": "ours"})
+	root := newDir(t, map[string]string{"vendor/patched.go": "ours"})
 	err := changeFiles(t.Context(), func(j *journal) error {
 		err := j.replaceDir(root+"/vendor", func(next string) error { return writeFile(next+"/new.go", nil) })
 		// This file prevents the renaming, as an open file does on Windows.

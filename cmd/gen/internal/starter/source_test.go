@@ -61,8 +61,8 @@ func TestSettingsFitTheSpec(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			folder := newFolder(t, map[string]string{"go.mod": goMod, "own.yaml": test.spec})
-			p, err := Plan(t.Context(), Options{Folder: folder, Spec: filepath.Join(folder, "own.yaml"), Generate: true})
+			dir := newDir(t, map[string]string{"go.mod": goMod, "own.yaml": test.spec})
+			p, err := Plan(t.Context(), Options{Folder: dir, Spec: filepath.Join(dir, "own.yaml"), Generate: true})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -78,7 +78,7 @@ func TestSettingsFitTheSpec(t *testing.T) {
 
 func TestOtherSpecIsCopiedOnlyFromOutsideTheModule(t *testing.T) {
 	t.Parallel()
-	root := newFolder(t, map[string]string{
+	root := newDir(t, map[string]string{
 		"team/go.mod": goMod, "team/api/orders.yaml": orders, "team/same.yaml": orders, "team/taken.yaml": "ours",
 		"orders.yaml": orders, "same.yaml": orders, "taken.yaml": orders, generator.ConfigFile: orders,
 		"split.yaml": orders + "  /more: {$ref: 'more.yaml'}\n",
@@ -100,12 +100,12 @@ func TestOtherSpecIsCopiedOnlyFromOutsideTheModule(t *testing.T) {
 		{spec: "taken.yaml", want: "onceberg-taken.yaml", isCopied: true},
 		{spec: generator.ConfigFile, want: "openapi.yaml", isCopied: true},
 	} {
-		folder := filepath.Join(root, cmp.Or(test.dir, "team"))
-		p, err := Plan(t.Context(), Options{Folder: folder, Spec: filepath.Join(root, test.spec), Generate: true})
+		dir := filepath.Join(root, cmp.Or(test.dir, "team"))
+		p, err := Plan(t.Context(), Options{Folder: dir, Spec: filepath.Join(root, test.spec), Generate: true})
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, isCopied := p.files[filepath.Join(folder, test.want)]
+		_, isCopied := p.files[filepath.Join(dir, test.want)]
 		if got := settingsOf(p); got != "spec: "+test.want+"\n"+commonSettings || isCopied != test.isCopied {
 			t.Errorf("%+v: copied: %v, settings:\n%s", test, isCopied, got)
 		}
@@ -131,7 +131,7 @@ func TestServerIsNotWrittenForAConfiguredOtherAPI(t *testing.T) {
 		if test.configured != "" {
 			files[specFile] = test.configured
 		}
-		options := Options{Folder: newFolder(t, files)}
+		options := Options{Folder: newDir(t, files)}
 		if test.given != "" {
 			options.Spec = filepath.Join(options.Folder, "own.yaml")
 		}
@@ -144,7 +144,7 @@ func TestServerIsNotWrittenForAConfiguredOtherAPI(t *testing.T) {
 
 func TestRerunSaysHowToUpdateACopy(t *testing.T) {
 	t.Parallel()
-	root := newFolder(t, map[string]string{
+	root := newDir(t, map[string]string{
 		"team/go.mod": goMod, "team/" + generator.ConfigFile: "spec: orders.yaml", "team/orders.yaml": orders,
 		"orders.yaml": orders + "# changed",
 	})
@@ -178,8 +178,8 @@ func TestOnlyCatalogsNeedIcebergsKeys(t *testing.T) {
 		if test.configured != "" {
 			files[generator.ConfigFile], files[specFile] = "spec: "+specFile, test.configured
 		}
-		folder := newFolder(t, files)
-		_, err := Plan(t.Context(), Options{Folder: folder, Spec: filepath.Join(folder, "own.yaml"), Generate: !test.server})
+		dir := newDir(t, files)
+		_, err := Plan(t.Context(), Options{Folder: dir, Spec: filepath.Join(dir, "own.yaml"), Generate: !test.server})
 		if (err != nil) != (test.want != "") || err != nil && !strings.Contains(err.Error(), test.want) {
 			t.Errorf("%s: got %v, want %q", name, err, test.want)
 		}

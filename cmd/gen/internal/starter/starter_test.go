@@ -17,16 +17,16 @@ const (
 	program = "package main\n\nfunc main() {}\n"
 )
 
-func newFolder(t *testing.T, files map[string]string) string {
+func newDir(t *testing.T, files map[string]string) string {
 	t.Helper()
-	folder := t.TempDir()
+	dir := t.TempDir()
 	for name, text := range files {
-		file := filepath.Join(folder, name)
+		file := filepath.Join(dir, name)
 		if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, []byte(text), 0o600)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	return folder
+	return dir
 }
 
 func TestPlan(t *testing.T) {
@@ -133,22 +133,22 @@ func TestPlan(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			folder := newFolder(t, test.files)
-			options := Options{Folder: filepath.Join(folder, test.dir), Generate: test.generate}
+			dir := newDir(t, test.files)
+			options := Options{Folder: filepath.Join(dir, test.dir), Generate: test.generate}
 			if test.spec != "" {
-				options.Spec = filepath.Join(folder, test.spec)
+				options.Spec = filepath.Join(dir, test.spec)
 			}
 			p, err := Plan(t.Context(), options)
 			if err != nil {
 				t.Fatal(err)
 			}
-			p.files[filepath.Join(folder, next)] = []byte(p.NextSteps)
+			p.files[filepath.Join(dir, next)] = []byte(p.NextSteps)
 			if p.adoption != nil {
 				instructions, _ := render("instructions.txt", p.adoption)
-				p.files[filepath.Join(folder, next)] = append(instructions, p.NextSteps...)
+				p.files[filepath.Join(dir, next)] = append(instructions, p.NextSteps...)
 			}
 			for file, want := range test.want {
-				if got, written := p.files[filepath.Join(folder, file)]; written != (want != "") || !strings.Contains(string(got), want) {
+				if got, written := p.files[filepath.Join(dir, file)]; written != (want != "") || !strings.Contains(string(got), want) {
 					t.Errorf("%s: want %q in %.2000q; files: %v", file, want, got, slices.Sorted(maps.Keys(p.files)))
 				}
 			}
@@ -161,15 +161,15 @@ func TestPlan(t *testing.T) {
 
 func TestFailureRestoresFiles(t *testing.T) {
 	t.Parallel()
-	folder := newFolder(t, map[string]string{"go.mod": goMod})
-	p, err := Plan(t.Context(), Options{Folder: folder})
+	dir := newDir(t, map[string]string{"go.mod": goMod})
+	p, err := Plan(t.Context(), Options{Folder: dir})
 	if err != nil {
 		t.Fatal(err)
 	}
 	failure := errors.New("the generator failed")
 	err = p.Write(t.Context(), func() error { return failure })
-	entries, _ := os.ReadDir(folder)
-	if text, _ := os.ReadFile(filepath.Join(folder, "go.mod")); !errors.Is(err, failure) || len(entries) != 1 || string(text) != goMod {
+	entries, _ := os.ReadDir(dir)
+	if text, _ := os.ReadFile(filepath.Join(dir, "go.mod")); !errors.Is(err, failure) || len(entries) != 1 || string(text) != goMod {
 		t.Errorf("%v, files %v, go.mod:\n%s", err, entries, text)
 	}
 }
@@ -177,8 +177,8 @@ func TestFailureRestoresFiles(t *testing.T) {
 func TestSpecIsNotReplaced(t *testing.T) {
 	t.Parallel()
 	for configured, want := range map[string]string{"acme-" + specFile: "does not replace", specFile: "declares no Idempotency-Key"} {
-		folder := newFolder(t, map[string]string{"onceberg.yaml": "spec: " + configured, configured: "ours", "new.yaml": "openapi: 3.0.3"})
-		if _, err := Plan(t.Context(), Options{Folder: folder, Spec: filepath.Join(folder, "new.yaml")}); err == nil || !strings.Contains(err.Error(), want) {
+		dir := newDir(t, map[string]string{"onceberg.yaml": "spec: " + configured, configured: "ours", "new.yaml": "openapi: 3.0.3"})
+		if _, err := Plan(t.Context(), Options{Folder: dir, Spec: filepath.Join(dir, "new.yaml")}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", configured, err, want)
 		}
 	}

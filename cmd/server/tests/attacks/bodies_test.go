@@ -15,9 +15,9 @@ func TestTokenForm(t *testing.T) {
 	clients := t.TempDir() + "/clients"
 	writeFile(t, clients, "etl "+strings.Repeat("0", 64)+" owner\n")
 	for name, test := range map[string]struct {
-		settings []string
-		rights   bool
-		status   int
+		settings    []string
+		permissions bool
+		status      int
 	}{
 		"without token endpoint": {nil, false, 501},
 		"with token endpoint":    {[]string{"--auth.clients-file", clients}, true, 413},
@@ -25,7 +25,7 @@ func TestTokenForm(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			attack{
 				settings:      test.settings,
-				authorization: test.rights,
+				authorization: test.permissions,
 				memory:        20 << 20,
 				cpu:           2 * time.Second,
 				send: func(s *server) {

@@ -98,9 +98,9 @@ func destroyRenamed() behaviour {
 }
 
 func dropByPrefix(c *call) *response {
-	a, folder := c.forward(), path.Dir(c.URL.EscapedPath())
-	for _, id := range list(decode(string(c.send("GET", folder, "").body))["identifiers"]) {
-		if other := objectPath(path.Base(folder), id); strings.HasPrefix(other, c.URL.EscapedPath()) {
+	a, dir := c.forward(), path.Dir(c.URL.EscapedPath())
+	for _, id := range list(decode(string(c.send("GET", dir, "").body))["identifiers"]) {
+		if other := objectPath(path.Base(dir), id); strings.HasPrefix(other, c.URL.EscapedPath()) {
 			c.send("DELETE", other, "")
 		}
 	}

@@ -156,7 +156,7 @@ func testSpecialCharacters(t *testing.T, l *lake) {
 
 // One session covers all of a table's directories, even in other buckets. A move that no policy can
 // describe is rejected.
-func testFolders(t *testing.T, l *lake) {
+func testDirs(t *testing.T, l *lake) {
 	other := l.minio.Bucket(t)
 	s := l.start(vendingFlag, "--catalog.locations="+other)
 	first := s.create("t", `"properties":{"write.data.path":"`+other+`/data"}`).Metadata.Location

@@ -43,7 +43,7 @@ func TestMinIO(t *testing.T) {
 		"work limit": testWorkLimit,
 
 		"credentials": testCredentials, "special characters": testSpecialCharacters, "without STS": testWithoutSTS,
-		"random changes": testRandomChanges, "folders": testFolders, "check of folders": testCheckOfFolders,
+		"random changes": testRandomChanges, "folders": testDirs, "check of folders": testDirCheck,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -19,7 +19,7 @@ import (
 
 // If checking one data directory fails, a node still serves requests and checks the others. "server
 // migrate" reports the failure in its exit code.
-func testCheckOfFolders(t *testing.T, l *lake) {
+func testDirCheck(t *testing.T, l *lake) {
 	s := l.start()
 	for _, name := range []string{"broken", "small"} {
 		s.create(name, fmt.Sprintf(`"properties":{"write.data.path":"%s/data/%s"}`, l.warehouse, name))
