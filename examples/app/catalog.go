@@ -22,8 +22,8 @@ import (
 )
 
 // mountCatalog adds the Iceberg API to a group. Call closeCatalog after the server has stopped.
-func mountCatalog(ctx context.Context, e *echo.Echo, group *echo.Group, db *bun.DB, dir string) (closeCatalog func() error, err error) {
-	files, err := metadata.OpenWarehouse([]string{dir})
+func mountCatalog(ctx context.Context, e *echo.Echo, group *echo.Group, db *bun.DB, folder string) (closeCatalog func() error, err error) {
+	files, err := metadata.OpenWarehouse([]string{folder})
 	if err != nil {
 		return nil, err
 	}

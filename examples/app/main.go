@@ -20,7 +20,7 @@ import (
 
 func main() {
 	listen := flag.String("listen", "127.0.0.1:8080", "address to listen on")
-	dir := flag.String("folder", "data", "folder for the tables")
+	folder := flag.String("folder", "data", "folder for the tables")
 	user := flag.String("token-for", "", "print a token for this user, and exit")
 	flag.Parse()
 	secret := []byte(os.Getenv("APP_SECRET"))
@@ -34,7 +34,7 @@ func main() {
 	case os.Getenv("APP_DSN") == "":
 		err = errors.New("set APP_DSN to a database, such as postgres://user@host/app")
 	default:
-		err = run(context.Background(), *listen, *dir, os.Getenv("APP_DSN"), secret)
+		err = run(context.Background(), *listen, *folder, os.Getenv("APP_DSN"), secret)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -42,14 +42,14 @@ func main() {
 	}
 }
 
-func run(ctx context.Context, listen, dir, dsn string, secret []byte) (err error) {
+func run(ctx context.Context, listen, folder, dsn string, secret []byte) (err error) {
 	db, err := openDatabase(ctx, dsn)
 	if err != nil {
 		return err
 	}
 	defer db.Close()
 	e, group := newApp(db, secret)
-	closeCatalog, err := mountCatalog(ctx, e, group, db, dir)
+	closeCatalog, err := mountCatalog(ctx, e, group, db, folder)
 	if err != nil {
 		return err
 	}
