@@ -58,5 +58,5 @@ func mappedVariant(variants []candidate, value string) string {
 }
 
 func passesValue(value, variant string) string {
-	return "passes the value " + value + " to the function for " + variant + " now"
+	return "now passes the value " + value + " to the function for " + variant
 }

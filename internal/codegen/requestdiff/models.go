@@ -104,7 +104,7 @@ func (c *comparison) pairOf(old, new *document.Node) *schemaPair {
 		newBits, isSigned := integerRange(new)
 		losesSign := wasSigned && !isSigned
 		if newBits < oldBits || losesSign {
-			pair.effect = "must fit " + cmp.Or(new.Get("format").Str(), "int64") + " now"
+			pair.effect = "must now fit in " + cmp.Or(new.Get("format").Str(), "int64")
 		}
 	}
 	for name, property := range old.Get("properties").Members() {
@@ -237,7 +237,7 @@ func (c *comparison) compareVisit(at document.Pointer, report func(place, effect
 			}
 		}
 		if losers != nil {
-			report(place, "may pass values of "+strings.Join(losers, ", ")+" to the function for "+taker.name+" now")
+			report(place, "may now pass values of "+strings.Join(losers, ", ")+" to the function for "+taker.name)
 		}
 	}
 }

@@ -48,14 +48,14 @@ func TestCompare(t *testing.T) {
 		{"red, black", "black, red, white", ""},
 		{"{type: boolean}", "{type: boolean}, {type: integer}", ""},
 		{"parameters: [", "parameters: [{name: q, in: query, schema: {type: string}}, ", ""},
-		{"maximum: 30", "maximum: 20", "Pet.age has the constraint maximum 20 now"},
-		{"maximum: 30", "format: int8", "Pet.age must fit int8 now"},
+		{"maximum: 30", "maximum: 20", "Pet.age now has the constraint maximum 20"},
+		{"maximum: 30", "format: int8", "Pet.age must now fit in int8"},
 		{"red, black", "red", `Pet.colour no longer allows the value "black"`},
 		{"age: {type: integer", "age: {type: string", "Pet.age no longer allows the type integer"},
 		{"age:", "years:", "Pet.years was not validated"},
 		{"type: object", "required: [age]", "Pet.age is now required"},
 		{"type: object", "additionalProperties: false", "Pet now rejects unknown properties"},
-		{"{type: boolean}", "{type: boolean}, {const: cat, title: Cat}", "Kind may pass values of Name to the function for KindCat now"},
+		{"{type: boolean}", "{type: boolean}, {const: cat, title: Cat}", "Kind may now pass values of Name to the function for KindCat"},
 		{"{type: boolean}", "{type: integer}", "Kind no longer allows the variant KindBoolean"},
 		{"in: query", "in: query, required: true", "query parameter size is now required"},
 		{"name: size", "name: limit", "query parameter limit was not validated"},
@@ -88,7 +88,7 @@ func TestTextOfNewVariant(t *testing.T) {
 	var text strings.Builder
 	diff.WriteText(&text)
 	breaks, _, _ := strings.Cut(text.String(), "Other Go changes")
-	for _, want := range []string{"reach another function:\nKind may pass", "KindFuncs.KindCat"} {
+	for _, want := range []string{"reach another function:\nKind may now pass", "KindFuncs.KindCat"} {
 		if !strings.Contains(breaks, want) {
 			t.Errorf("%q is missing in\n%s", want, breaks)
 		}
@@ -126,14 +126,14 @@ func TestPartialMapping(t *testing.T) {
 
 	for _, c := range []struct{ spec, old, new, want string }{
 		{entries, mapping, "VIEW: View, TABLE: '#/components/schemas/Table'", ""},
-		{entries, mapping, "TABLE: View, VIEW: Table", "Entry passes the value TABLE to the function for View now"},
-		{entries, mapping, "TABLE: Table, VIEW: Table", "Entry passes the value VIEW to the function for Table now"},
-		{entries, mapping, mapping + ", V: View", "Entry passes the value V to the function for View now"},
+		{entries, mapping, "TABLE: View, VIEW: Table", "Entry now passes the value TABLE to the function for View"},
+		{entries, mapping, "TABLE: Table, VIEW: Table", "Entry now passes the value VIEW to the function for Table"},
+		{entries, mapping, mapping + ", V: View", "Entry now passes the value V to the function for View"},
 		{entries, mapping, "TABLE: Table", "Entry no longer maps the value VIEW"},
 		{entries, "propertyName: kind", "propertyName: type", "Entry changes its discriminator"},
 		{entries, "discriminator:", "x-unused:", "Entry changes its discriminator"},
 		{unmapped, "x-unused:", "discriminator:", "Entry changes its discriminator"},
-		{entries, "deprecated: true", "deprecated: false", "Entry may pass values of View to the function for"},
+		{entries, "deprecated: true", "deprecated: false", "Entry may now pass values of View to the function for"},
 		{distinct, mapping, mapping + ", T: Table", ""},
 	} {
 		got := ""

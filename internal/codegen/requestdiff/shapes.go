@@ -133,7 +133,7 @@ func allows(s plan.Shape, jsonType string) bool { return unionvariant.Allows(s.T
 
 func (c shapeComparison) compareTypes(place string, old, new plan.Shape) {
 	if len(old.Types) == 0 && len(new.Types) > 0 {
-		c.report(place, "must have the type "+strings.Join(new.Types, " or ")+" now")
+		c.report(place, "must now have the type "+strings.Join(new.Types, " or "))
 	}
 	for _, name := range old.Types {
 		if !allows(new, name) {
@@ -235,7 +235,7 @@ func (c shapeComparison) compareWithVariants(place string, old plan.Shape, varia
 }
 
 func (c shapeComparison) compareLimit(place string, olds []plan.Limit, new plan.Limit) {
-	effect := strings.TrimSpace("has the constraint "+new.Keyword+" "+new.Value) + " now"
+	effect := strings.TrimSpace("now has the constraint "+new.Keyword+" "+new.Value)
 	for _, old := range olds {
 		switch {
 		case old.Keyword != new.Keyword:
