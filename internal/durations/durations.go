@@ -13,7 +13,7 @@ import (
 // durationPattern excludes years and months, because their length depends on the calendar.
 var durationPattern = regexp.MustCompile(`^P(?:(\d{1,9})W)?(?:(\d{1,9})D)?(?:T(?:(\d{1,9})H)?(?:(\d{1,9})M)?(?:(\d{1,9}(?:\.\d{1,9})?)S)?)?$`)
 
-var errDuration = errors.New("write a duration such as 90s, 30m, PT30M or P7D, without years and months")
+var errDuration = errors.New("must be a duration such as 90s, 30m, PT30M or P7D (no years or months)")
 
 // Parse parses a duration in ISO 8601 format, such as "PT1M30S", or in Go's, such as "1m30s".
 func Parse(text string) (time.Duration, error) {

@@ -108,7 +108,7 @@ func DatabaseOf(dsn string) (string, error) {
 		}
 	}
 	return "", &DSNError{
-		"unknown form of DSN; use postgres://, mysql://, user:password@tcp(host:port)/database, sqlite:, file: or :memory:",
+		"unrecognized DSN format; use postgres://, mysql://, user:password@tcp(host:port)/database, sqlite:, file: or :memory:",
 	}
 }
 

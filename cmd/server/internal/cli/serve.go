@@ -44,7 +44,7 @@ func newServeCommand(build Build, file *string) *cobra.Command {
 			}
 			listener, err := net.Listen("tcp", s.Listen)
 			if err != nil {
-				return failure{errors.Join(fmt.Errorf("listen: %w", err), n.Stop(context.Background()))}
+				return failure{errors.Join(fmt.Errorf("cannot listen: %w", err), n.Stop(context.Background()))}
 			}
 			scheme := "http"
 			if s.TLS.Cert != "" {

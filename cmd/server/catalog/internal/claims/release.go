@@ -20,7 +20,7 @@ import (
 // check.
 const releaseAttempts = 20
 
-var errChangedDuringCheck = errors.New("the table has changed during each check: pause its writers, and try again")
+var errChangedDuringCheck = errors.New("the table changed during every check; pause its writers and try again")
 
 // ReleaseClaim ends the claim identified by an ID or directory, unless its table still uses the
 // directory. It checks no permissions.
@@ -97,7 +97,7 @@ func (k *Keeper) findReleasable(ctx context.Context, r *database.Reader, idOrDir
 		return database.Claim{}, err
 	}
 	if len(claims) == 0 {
-		return database.Claim{}, fmt.Errorf("no claim has the ID or the folder %q", idOrDir)
+		return database.Claim{}, fmt.Errorf("no claim matches the ID or directory %q", idOrDir)
 	}
 	var candidates []string
 	var found database.Claim
@@ -112,7 +112,7 @@ func (k *Keeper) findReleasable(ctx context.Context, r *database.Reader, idOrDir
 	case 1:
 		return found, nil
 	}
-	return found, fmt.Errorf("several claims have this folder; name one of %s", strings.Join(candidates, ", "))
+	return found, fmt.Errorf("several claims match this directory; specify one of %s", strings.Join(candidates, ", "))
 }
 
 // checkUnused returns an error if any of the table's snapshots may reference a file that only this
