@@ -77,9 +77,17 @@ type ruleYAML struct {
 	Principal, Group, Actions, Namespace, Name yaml.Node
 }
 
-// yamlValue matches the value quoted in a YAML error. It is stripped because it could be a secret
-// if the setting points at the wrong file.
-var yamlValue = regexp.MustCompile("(?s) `.*?` into [^\n]*")
+var (
+	yamlWrongType  = regexp.MustCompile("(?s)cannot unmarshal [^`]*?( `.*?`)? into [^\n]*")
+	yamlUnknownKey = regexp.MustCompile("field (.*) not found in type .*")
+)
+
+// describeYAMLError rewords a decoding error without its Go types. It also omits the quoted value,
+// which could be a secret if the setting points at the wrong file.
+func describeYAMLError(err error) string {
+	text := yamlWrongType.ReplaceAllString(err.Error(), "expected a list of mappings under the key 'rules'")
+	return yamlUnknownKey.ReplaceAllString(text, "unknown key $1")
+}
 
 // ParseRules parses a YAML file with a list of rules:
 //
@@ -99,7 +107,7 @@ func ParseRules(content []byte) (*Rules, error) {
 	decoder := yaml.NewDecoder(bytes.NewReader(content))
 	decoder.KnownFields(true)
 	if err := decoder.Decode(&file); err != nil && !errors.Is(err, io.EOF) {
-		return nil, errors.New(yamlValue.ReplaceAllString(err.Error(), "") + yamlhint.For(string(content)))
+		return nil, errors.New(describeYAMLError(err) + yamlhint.For(string(content)))
 	}
 	if file.Rules == nil {
 		return nil, errors.New("missing required key 'rules'; to deny all access, write rules: []")

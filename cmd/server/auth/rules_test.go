@@ -111,14 +111,14 @@ func TestInvalidRules(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                               "missing required key 'rules'",
 		"rules:\n":                       "missing required key 'rules'",
-		"rules: 7\n":                     "line 1: cannot unmarshal",
-		"rule: []\n":                     "line 1: field rule not found",
+		"rules: 7\n":                     "line 1: expected a list of mappings",
+		"rule: []\n":                     "line 1: unknown key rule",
 		"rules: []\nrules: []\n":         "line 2: mapping key \"rules\" already defined",
 		"rules: []\n---\nrules: []\n":    "more than one document",
 		"rules: []\n---\n{":              "more than one document",
-		"- rules\n- []\n":                "line 1: cannot unmarshal",
+		"- rules\n- []\n":                "line 1: expected a list of mappings",
 		"rules: [\n":                     "line 1",
-		"rules:\n  - ann\n":              "line 2: cannot unmarshal",
+		"rules:\n  - ann\n":              "line 2: expected a list of mappings",
 		"rules:\n  - {}\n":               "rule 1: principal: missing required key",
 		"rules:\n  - {principal: ann}\n": "actions: must be a list",
 		"rules:\n  - {principal: ann, actions: [read]}\n":                                            "namespace: missing required key",
@@ -126,7 +126,7 @@ func TestInvalidRules(t *testing.T) {
 		"rules:\n  - principal: ann\n    actions:\n      - read\n      - raed\n    namespace: a\n":   "line 5: unknown action raed",
 		"rules:\n  - principal: ann\n    actions: [read]\n    namespace:\n      - a\n      - \"\"\n": "namespace: line 6: must be a non-empty string",
 		"rules:\n  - principal: ann\n    actions: [read]\n    namespace:\n      - a**\n      - b\n":  "namespace: line 5: ** is only",
-		"rules:\n  - principal: ann\n    actions: [read]\n    namespace: a\n    title: t\n":          "line 5: field title not found",
+		"rules:\n  - principal: ann\n    actions: [read]\n    namespace: a\n    title: t\n":          "line 5: unknown key title",
 		"rules:\n  - principal: ann\n    actions: [read]\n    principal: bob\n    namespace: a\n":    "line 4: mapping key \"principal\" already defined",
 		"rules:\n  - {principal: ann, actions: [], namespace: a}\n":                                  "at least one action",
 		"rules:\n  - {principal: ann, actions: read, namespace: a}\n":                                "must be a list",
@@ -140,7 +140,7 @@ func TestInvalidRules(t *testing.T) {
 		"rules:\n  - {principal: ann, actions: [read], namespace: a, name: }\n":                      "name: line 2: must be a non-empty string",
 		"rules:\n  - {principal: \"\", actions: [read], namespace: a}\n":                             "principal: line 2: must be a non-empty string",
 		"rules:\n  - {principal: [ann], actions: [read], namespace: a}\n":                            "principal: line 2: must be a non-empty string",
-		"x: &r {principal: ann, actions: [read], namespace: a}\nrules:\n  - {<<: *r, name: \"*\"}":   "line 1: field x not found",
+		"x: &r {principal: ann, actions: [read], namespace: a}\nrules:\n  - {<<: *r, name: \"*\"}":   "line 1: unknown key x",
 	} {
 		if _, err := auth.ParseRules([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", text, err, want)

@@ -90,6 +90,8 @@ func (f *fileReader) add(name string, content *yaml.Node) {
 	switch {
 	case isSection && (content.Kind == yaml.MappingNode || isNull(content)):
 		f.addMapping(name+".", content)
+	case isSection && !known:
+		f.addProblem("%s must be a mapping of settings", name)
 	case !known:
 		f.addProblem("unknown key %s", name)
 	case !isNull(content):

@@ -171,7 +171,7 @@ func TestInvalidSettings(t *testing.T) {
 		"unknown key":                  {file: "idempotency:\n  lifetme: PT1M", want: []string{"idempotency.lifetme", "server.yaml"}},
 		"unknown section":              {file: "idempotent: {enabled: true}", want: []string{"unknown key idempotent", "server.yaml"}},
 		"key below a key":              {file: "listen: {port: 1}", want: []string{"listen", "single value"}},
-		"key too short":                {file: "idempotency: true", want: []string{"unknown key idempotency"}},
+		"key too short":                {file: "idempotency: true", want: []string{"idempotency must be a mapping"}},
 		"list for a value":             {file: "listen: [a, b]", want: []string{"listen", "single value"}},
 		"bad value in file":            {file: "idempotency: {key-lifetime: 30min}", want: []string{"idempotency.key-lifetime", `"30min"`, "server.yaml", "PT30M"}},
 		"twice in file":                {file: "listen: 127.0.0.1:1\nlisten: 127.0.0.1:2", want: []string{"listen", "line 2"}},
