@@ -235,7 +235,7 @@ func (c shapeComparison) compareWithVariants(place string, old plan.Shape, varia
 }
 
 func (c shapeComparison) compareLimit(place string, olds []plan.Limit, new plan.Limit) {
-	effect := strings.TrimSpace("now has the constraint "+new.Keyword+" "+new.Value)
+	effect := strings.TrimSpace("now has the constraint " + new.Keyword + " " + new.Value)
 	for _, old := range olds {
 		switch {
 		case old.Keyword != new.Keyword:
