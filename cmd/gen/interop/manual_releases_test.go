@@ -13,7 +13,7 @@ import (
 func TestTasksOnEarlierStarters(t *testing.T) {
 	interop.SkipIfShort(t)
 	isolateFromAWS(t)
-	for _, commit := range []string{"b254ba2e", "01f9ed2d", "f85a20b0", "f070de08"} { // 0.6 to 0.9
+	for _, commit := range []string{"b254ba2e", "01f9ed2d", "f85a20b0", "f070de08", "30f1069c"} { // 0.6 to 0.10
 		t.Run(commit, func(t *testing.T) {
 			r := newReader(t)
 			r.InitWithRelease(commit)

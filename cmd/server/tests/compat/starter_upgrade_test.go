@@ -34,6 +34,7 @@ func TestStarterUpgrade(t *testing.T) {
 		{"patch 0.7", "01f9ed2d", protectWithTasks, (*starterProject).patchCreation},
 		{"patch 0.8", "f85a20b0", protectWithTasks, (*starterProject).patchCreation},
 		{"patch 0.9", "f070de08", protectWithTasks, (*starterProject).patchReadiness},
+		{"keep 0.10", "30f1069c", protectWithTasks, nil},
 	} {
 		// The releases run one after another, so that "go generate" compiles the generator only once.
 		t.Run(starter.name, func(t *testing.T) {
@@ -104,8 +105,7 @@ func (p *starterProject) patchCreation() {
 // patchReadiness applies the patch that makes /readyz read the catalog's tables. The result must
 // match the current starter, which package agreement tests.
 func (p *starterProject) patchReadiness() {
-	page := manual.Read(p.t, current.source, "docs/upgrade.md")
-	p.Follow(manual.Between(p.t, page, "### Patch a 0.9 server", "\n### "))
+	p.Follow(p.upgradeSteps("### Patch a 0.9 server", "\n### "))
 
 	// Ignore comments, the import path of the generated package, and the edits of protectWithTasks.
 	ignored := regexp.MustCompile(`(?m)^\t*(//.*|".*/catalog"|readTokens\(\)|config.Authorize = authorize|)\n`)
