@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/internal/database/sqldialect"
+	"github.com/onceberg/onceberg/internal/database/sqltx"
 	"github.com/onceberg/onceberg/store"
 )
 
@@ -40,8 +41,13 @@ func (c *confirmations) covers(r *row) bool {
 	return isRecent && int32(horizon-r.Writer) > 0
 }
 
-// AwaitDurable implements store.Durable. It commits a row that has already expired.
+// AwaitDurable implements store.Durable. It commits a row that has already expired. On an
+// application's SQLite pool, it waits for the write lock instead.
 func (s *Store) AwaitDurable(ctx context.Context) error {
+	if s.dialect == sqldialect.SQLite && !s.pool.IsOwn && !sqltx.Exists(ctx) {
+		err := sqldialect.Retry(ctx, s.isTransient, func() error { return s.checkNoOpenWrite(ctx) })
+		return s.wrapError(ctx, "wait until changes are durable", err)
+	}
 	if s.statements.barrier == "" {
 		return nil
 	}
@@ -51,6 +57,18 @@ func (s *Store) AwaitDurable(ctx context.Context) error {
 	a.Audit = rand.Text()
 	_, err := s.changeDurably(ctx, s.statements.barrier, a)
 	return s.wrapError(ctx, "wait until changes are durable", err)
+}
+
+// checkNoOpenWrite returns an error if a SQLite connection has uncommitted changes. Some drivers
+// return a connection to the pool in that state if one of the application's own transactions fails
+// to commit, and reads then see changes that will never be saved.
+func (s *Store) checkNoOpenWrite(ctx context.Context) error {
+	tx, err := s.writer.BeginTx(ctx, nil)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = tx.Rollback() }()
+	return s.lockSQLite(ctx, tx)
 }
 
 func (s *Store) changeDurably(ctx context.Context, text string, a *arguments) (changed bool, err error) {

@@ -91,7 +91,7 @@ func (s *Set) migrate(ctx context.Context, db *bun.DB) error {
 			err = checkNewerRelease(known, applied)
 		}
 		if err == nil {
-			_, err = s.migrator(db, known).Migrate(ctx)
+			_, err = s.migrator(db, d, known).Migrate(ctx)
 		}
 		return err
 	})
@@ -247,7 +247,7 @@ func (s *Set) discover(files fs.FS, d *sqldialect.Dialect) (*migrate.Migrations,
 
 // migrator returns a bun migrator that records each migration as applied within the migration's own
 // transaction, where the database supports that. bun then records it again, which is a no-op.
-func (s *Set) migrator(db *bun.DB, migrations *migrate.Migrations) *migrate.Migrator {
+func (s *Set) migrator(db *bun.DB, d *sqldialect.Dialect, migrations *migrate.Migrations) *migrate.Migrator {
 	return migrate.NewMigrator(db, migrations,
 		migrate.WithTableName(s.stateTable()),
 		migrate.WithMarkAppliedOnSuccess(true),
@@ -257,6 +257,11 @@ func (s *Set) migrator(db *bun.DB, migrations *migrate.Migrations) *migrate.Migr
 			// Otherwise bun reads the time back, which fails with a non-default DateStyle.
 			m.MigratedAt = time.Now()
 			_, err := conn.ExecContext(ctx, s.recordAppliedSQL(m.Name))
+			if err == nil && d == sqldialect.SQLite {
+				// Some drivers leave the transaction open if bun's own COMMIT fails, and the retry
+				// would then see the migration as applied. After an error here, bun rolls back.
+				_, err = conn.ExecContext(ctx, "COMMIT; BEGIN")
+			}
 			return err
 		}),
 	)

@@ -311,6 +311,15 @@ func (d *Dialect) IsRolledBack(err error) bool {
 	return slices.Contains(d.rollbacks, d.code(err)) || hasCause(err, pgxCommitRollback)
 }
 
+// RollBackAfterFailedCommit ends a SQLite transaction whose COMMIT failed. SQLite keeps it open,
+// and some drivers return the connection as it is, so its next user would see the uncommitted
+// changes. The result is ignored, because it doesn't show whether the COMMIT took effect.
+func (d *Dialect) RollBackAfterFailedCommit(ctx context.Context, conn *sql.Conn) {
+	if d == SQLite {
+		_, _ = conn.ExecContext(context.WithoutCancel(ctx), "ROLLBACK")
+	}
+}
+
 // ErrNoConnection means that a statement was not sent because no connection was available. Pools
 // opened by sqlstore wrap every failure to connect in it, whatever the database's response.
 var ErrNoConnection = errors.New("no connection to the database")

@@ -124,7 +124,11 @@ func (p *Pool) tryCommit(ctx context.Context, conn *sql.Conn, members []*groupMe
 			}
 		}
 	}
-	if err = tx.Commit(); err != nil && !p.Dialect.IsRolledBack(err) {
+	if err = tx.Commit(); err == nil {
+		return nil, nil
+	}
+	p.Dialect.RollBackAfterFailedCommit(ctx, conn)
+	if !p.Dialect.IsRolledBack(err) {
 		err = fmt.Errorf("%w: %w", ErrUnconfirmed, err)
 	}
 	return nil, err

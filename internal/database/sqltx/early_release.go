@@ -25,6 +25,9 @@ func (t *Tx) releaseAfterEnd(ctx context.Context, event *bun.QueryEvent) {
 		return // Tx.close decides whether the connection can be reused
 	}
 	if t.stopWatch() { // otherwise abort is already releasing it
+		if event.Err != nil {
+			t.pool.Dialect.RollBackAfterFailedCommit(t.ctx, t.conn.Conn)
+		}
 		t.refuseCommits(t.conn, false)
 		t.conn.Close()
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/uptrace/bun"
 
+	"github.com/onceberg/onceberg/internal/database/sqldialect"
 	"github.com/onceberg/onceberg/internal/database/sqlpool"
 )
 
@@ -233,7 +234,11 @@ func (c *joinedConn) Commit() error {
 	if c.savepoint != nil {
 		return c.savepoint.Commit(c.txContext)
 	}
-	return c.tx.Commit()
+	err := c.tx.Commit()
+	if sqldialect.SQLite.IsFromServer(err) { // Join isn't told the dialect
+		sqldialect.SQLite.RollBackAfterFailedCommit(context.Background(), c.conn)
+	}
+	return err
 }
 
 func (c *joinedConn) Rollback() error {

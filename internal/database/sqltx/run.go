@@ -272,6 +272,9 @@ func (t *Tx) applyAndCommit(changes []sqlpool.Change) error {
 		defer t.committing.Unlock()
 		started := time.Now()
 		err := t.end(t.tx.Commit)
+		if err != nil { // has no effect if releaseAfterEnd has released the connection
+			t.pool.Dialect.RollBackAfterFailedCommit(t.ctx, t.conn.Conn)
+		}
 		t.isKept = t.pool.Keep(t.conn.Conn, started, err)
 		if err != nil && !t.pool.Dialect.IsRolledBack(err) {
 			return fmt.Errorf("%w: %w", sqlpool.ErrUnconfirmed, err)

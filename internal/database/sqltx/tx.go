@@ -298,7 +298,7 @@ func (t *Tx) close() {
 		err := t.end(t.tx.Rollback) // has no effect after COMMIT
 		t.discard = t.discard || err != nil && !errors.Is(err, sql.ErrTxDone)
 	}
-	// Never discard a SQLite connection: its driver ends the transaction itself, and an in-memory
+	// Never discard a SQLite connection: ROLLBACK has ended its transaction, and an in-memory
 	// database would be lost.
 	mayBeOpen := t.stopWatch() && t.discard && t.pool.Dialect != sqldialect.SQLite
 	if mayBeOpen && !t.isKept && !t.hasSessionLock.Load() { // with a session lock, abort closes it
