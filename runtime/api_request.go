@@ -38,6 +38,18 @@ func (r *Request) Query(name string) string { return r.http.URL.Query().Get(name
 
 // Body returns the request body, which the caller must not modify. The handler can still read it.
 // Body returns a 413 error if the body is too large, or a 415 if it has a content encoding.
+//
+// Take care when authorizing a name from the body: encoding/json matches field names in any letter
+// case, while generated handlers use only the declared spelling. In Iceberg's spec and its
+// extensions, handlers reject a body that has a name in two spellings. They don't reject
+//
+//   - a second spelling in a map, a raw JSON body, an object that allows additional properties, an
+//     object nested more than two levels deep, or an operation of another API,
+//   - two spellings that the schema both declares,
+//   - an optional property that appears only in another spelling, which the function doesn't get, or
+//   - a property of your own operation that is repeated in the same spelling.
+//
+// In those cases, check permissions in your function, on the decoded input.
 func (r *Request) Body() ([]byte, error) { return r.state.readBody(r.http) }
 
 // SetValue passes a value, such as a parsed body, from Config.Authorize to the handler, which

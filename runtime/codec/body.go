@@ -171,7 +171,7 @@ func (c Content) decode(shapeName string, dest reflect.Value) {
 		c.request.fail(checkContract(contract, c.text))
 	}
 	if c.request.err == nil && !isOpaque {
-		c.request.fail(invalidBody(c.request.checkNames(contract, c.text, shape)))
+		c.request.fail(invalidBody(c.request.checkNames(c.text, shape)))
 	}
 }
 

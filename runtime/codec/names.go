@@ -16,30 +16,36 @@ import (
 // a check and the function could see different objects.
 
 // checkNames returns an error if a name in an otherwise valid body is ambiguous.
-func (r *Request) checkNames(contract iceberg.Contract, body []byte, shape *linkedShape) *shapeError {
+func (r *Request) checkNames(body []byte, shape *linkedShape) *shapeError {
 	op, ok := r.http.Context().Value(entry.OperationKey{}).(*runtime.Operation)
 	if !ok {
 		return nil
 	}
+	contract, isStandard := iceberg.ContractOf(op.Method, op.Path)
 	if !iceberg.HasPrefix(op.Path) {
-		contract, ok = r.contractWithoutPrefix(op)
-		if !ok && !r.inIcebergSpec {
+		contract, isStandard = r.contractWithoutPrefix(op)
+		if !isStandard && !r.inIcebergSpec {
 			return nil
 		}
 	}
 
-	if contract.NameFields != nil {
-		reader := jsonread.NewLenient(body)
-		if problem := findRepeatedName(&reader, contract.NameFields); problem != nil {
-			return problem
-		}
+	var problem *shapeError
+	reader := jsonread.NewLenient(body)
+	switch {
+	case !isStandard:
+		problem = findOtherCase(&reader, []*linkedShape{shape}, ownNameDepth)
+	case contract.NameFields != nil:
+		problem = findRepeatedName(&reader, contract.NameFields)
+	}
+	if problem != nil {
+		return problem
 	}
 
 	// JSON can encode 0x1F only as \u001f or \u001F, so an ordinary body needs no second pass.
 	if !bytes.Contains(body, []byte(`\u001`)) {
 		return nil
 	}
-	reader := jsonread.New(body)
+	reader = jsonread.New(body)
 	return findJoinedLevels(&reader, shape.appendAlternatives(nil))
 }
 
@@ -140,12 +146,8 @@ func listsWholeNames(objects []*linkedShape, name []byte) bool {
 		return false
 	}
 	var declared []*linkedShape
-	for _, object := range objects {
-		if i := object.propertyIndex(name); i >= 0 {
-			declared = appendWithVariants(declared, object.properties[i].shape)
-		} else if object.open || object == anyShape {
-			declared = appendWithVariants(declared, object.values)
-		}
+	for _, shape := range propertyShapes(objects, name) {
+		declared = appendWithVariants(declared, shape)
 	}
 	return slices.ContainsFunc(declared, isFlatStringList) && !slices.ContainsFunc(declared, mayListLevels)
 }

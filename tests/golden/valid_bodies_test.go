@@ -35,6 +35,7 @@ func TestHeavyValidBodiesArriveUnchanged(t *testing.T) {
 		_, h := startServer(t, specText("3.1.0", paths, schemas), models == 2, models)
 
 		outcomes := map[string]int{}
+		ownRepeats := 0
 		for _, op := range operations {
 			validator := op.validator(t)
 			for range 200 {
@@ -42,12 +43,16 @@ func TestHeavyValidBodiesArriveUnchanged(t *testing.T) {
 				if validator.Validate(body) != nil {
 					continue
 				}
-				outcomes[op.checkJSON(t, h, body)]++
+				outcome := op.checkJSON(t, h, body)
+				outcomes[outcome]++
+				if op.names == nil && outcome == repeatedField {
+					ownRepeats++
+				}
 				op.checkUpload(t, h, encodeJSON(body))
 			}
 		}
-		t.Logf("models %d: %v", models, outcomes)
-		if len(outcomes) != 3 {
+		t.Logf("models %d: %v, and %d repeats in own operations", models, outcomes, ownRepeats)
+		if len(outcomes) != 3 || w.addsUndeclared && ownRepeats == 0 {
 			t.Error("the bodies don't cover acceptance and both rejections")
 		}
 	}
@@ -128,13 +133,16 @@ func (op namedOperation) send(t *testing.T, h *harness, mediaType string, body [
 	return got
 }
 
+const repeatedField = "repeats the field"
+
 // checkJSON sends a valid body and returns its outcome.
 func (op namedOperation) checkJSON(t *testing.T, h *harness, body any) string {
 	t.Helper()
 	const unchanged = "unchanged"
 	want := unchanged
-	if repeatsName(body, op.names) {
-		want = "repeats the field"
+	isOwn := op.names == nil
+	if repeatsName(body, op.names) || isOwn && repeatsProperty(body, op.schema, 2) {
+		want = repeatedField
 	} else if hasJoinedLevel(body, op.schema, false) {
 		want = "must have no level with the byte 0x1F"
 	}
@@ -171,6 +179,32 @@ func repeatsName(value any, names nameTree) bool {
 		parts, isName := names[lower]
 		isCopy := name != lower && reflect.TypeOf(object[lower]) == reflect.TypeOf(field)
 		if isName && (isCopy || repeatsName(field, parts)) {
+			return true
+		}
+	}
+	return false
+}
+
+// repeatsProperty reports whether an object in the top levels of a value has a declared property
+// next to an undeclared spelling of it. Arrays don't count as levels.
+func repeatsProperty(value any, schema members, levels int) bool {
+	if variants, ok := schema["anyOf"].([]any); ok {
+		schema = variants[0].(members) // the other variant is a boolean
+	}
+	if list, ok := value.([]any); ok {
+		items, _ := schema["items"].(members)
+		return slices.ContainsFunc(list, func(element any) bool { return repeatsProperty(element, items, levels) })
+	}
+	object, _ := value.(members)
+	properties, _ := schema["properties"].(members)
+	for name, field := range object {
+		for other := range object {
+			isCopy := properties[name] != nil && properties[other] == nil && strings.EqualFold(name, other)
+			if isCopy && schema["additionalProperties"] == nil {
+				return true
+			}
+		}
+		if levels > 1 && repeatsProperty(field, fieldSchema(schema, name), levels-1) {
 			return true
 		}
 	}
@@ -259,7 +293,11 @@ func (w namedBodyWriter) object(depth int, names nameTree) members {
 			properties[spelling] = schema
 		}
 	}
-	return members{"type": "object", "properties": properties}
+	object := members{"type": "object", "properties": properties}
+	if names == nil && w.oneIn(5) {
+		object["additionalProperties"] = members{}
+	}
+	return object
 }
 
 func (w namedBodyWriter) property(depth int) members {
@@ -309,6 +347,9 @@ func (w namedBodyWriter) objectValue(schema members, depth int) members {
 	names := sortedKeys(properties)
 	if properties == nil || w.addsUndeclared && w.oneIn(2) {
 		names = append(names, w.spellings(w.specialName())...)
+	}
+	if len(properties) > 0 && w.addsUndeclared && w.oneIn(4) {
+		names = append(names, w.spellings(strings.ToLower(pick(w.specWriter, sortedKeys(properties)...)))...)
 	}
 	object := members{}
 	for _, name := range names {
