@@ -27,21 +27,34 @@ func PrintMigrations(w io.Writer, s *settings.Settings) error {
 }
 
 // Migrate creates or upgrades the tables in the catalog database and the idempotency database.
-func Migrate(ctx context.Context, s *settings.Settings, log *slog.Logger) error {
+// It changes neither if it would hide existing tables.
+func Migrate(ctx context.Context, s *settings.Settings, log *slog.Logger) (err error) {
 	db, err := openCatalogDatabase(ctx, s, migrationOptions(s.Catalog.SQL, log))
 	if err != nil {
 		return err
 	}
-	err = errors.Join(migrateCatalog(ctx, s, db), db.Close())
-	separate := s.Idempotency.SQL
-	if err != nil || separate.DSN == "" {
-		return err
+	defer func() { err = errors.Join(err, db.Close()) }()
+	if err := checkNotHiding(ctx, db, catalogTable); err != nil {
+		return fmt.Errorf("catalog.dsn: %w", err)
 	}
-	records, err := sqlstore.Open(ctx, separate.DSN, migrationOptions(separate, log))
+
+	separate := s.Idempotency.SQL
+	if separate.DSN == "" {
+		return migrateCatalog(ctx, s, db)
+	}
+
+	records, err := sqlstore.OpenDB(ctx, separate.DSN, migrationOptions(separate, log))
 	if err != nil {
 		return addSettingName("idempotency.sql.dsn", err)
 	}
-	return errors.Join(records.Migrate(ctx), records.Close())
+	defer func() { err = errors.Join(err, records.Close()) }()
+	if err := checkNotHiding(ctx, records, recordsTable); err != nil {
+		return fmt.Errorf("idempotency.sql.dsn: %w", err)
+	}
+	if err := migrateCatalog(ctx, s, db); err != nil {
+		return err
+	}
+	return sqlstore.Migrate(ctx, records)
 }
 
 // migrateCatalog migrates the catalog database, including the idempotency table unless the records
