@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -83,18 +84,23 @@ func TestManyShortProperties(t *testing.T) {
 	if size := min(created.Size(), table.Size()); size < 100*count {
 		t.Errorf("the estimate is %d bytes", size)
 	}
-	synctest.Test(t, func(t *testing.T) {
-		statuses, end := make(chan int, 3), make(chan struct{})
-		defer close(end)
-		server := metadata.LimitRequests(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-			statuses <- status(appendSnapshot(1).Apply(r.Context(), table))
-			<-end
-		}), 4<<20) // has room for two such commits
-		for _, want := range []int{200, 200, 503} {
-			go server.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/", nil))
-			if got := <-statuses; got != want {
-				t.Errorf("got %d, want %d", got, want)
+	for limit, wantStatuses := range map[int64][]int{
+		4 << 20:       {200, 200, 503}, // has room for two such commits
+		math.MaxInt64: {200, 200, 200},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			statuses, end := make(chan int, 3), make(chan struct{})
+			defer close(end)
+			server := metadata.LimitRequests(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+				statuses <- status(appendSnapshot(1).Apply(r.Context(), table))
+				<-end
+			}), limit)
+			for _, want := range wantStatuses {
+				go server.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/", nil))
+				if got := <-statuses; got != want {
+					t.Errorf("limit %d: got %d, want %d", limit, got, want)
+				}
 			}
-		}
-	})
+		})
+	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -247,10 +248,11 @@ func (cfg *Config) requiresKey(op *Operation) bool {
 }
 
 func (cfg *Config) maxRequestBody(op *Operation) int64 {
+	limit := cfg.MaxRequestBody
 	if cfg.MaxRequestBodyOf != nil {
-		return cfg.MaxRequestBodyOf(op)
+		limit = cfg.MaxRequestBodyOf(op)
 	}
-	return cfg.MaxRequestBody
+	return min(limit, math.MaxInt64-1) // readers detect a larger body by reading one more byte
 }
 
 // validate returns an error naming the first invalid field.

@@ -2,6 +2,7 @@ package runtime_test
 
 import (
 	"io"
+	"math"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -183,6 +184,32 @@ func TestRequestBody(t *testing.T) {
 			method: http.MethodDelete, path: tablePath, key: newKey(), header: http.Header{"Content-Encoding": {"gzip"}},
 		}).want(204, "")
 	})
+}
+
+func TestLargestBodyLimit(t *testing.T) {
+	t.Parallel()
+	for name, configure := range map[string]func(*runtime.Config){
+		"MaxRequestBody": func(cfg *runtime.Config) { cfg.MaxRequestBody = math.MaxInt64 },
+		"MaxRequestBodyOf": func(cfg *runtime.Config) {
+			cfg.MaxRequestBodyOf = func(*runtime.Operation) int64 { return math.MaxInt64 }
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			server := newServer(t, func(w http.ResponseWriter, r *http.Request) error {
+				body, err := runtime.ReadBody(r)
+				if err != nil {
+					return err
+				}
+				return respondWith(200, string(body))(w, r)
+			}, configure)
+			for _, key := range []string{"", newKey()} {
+				const body = `{"name":"t"}`
+				if got := server.send(request{key: key, body: body}); got.Body.String() != body {
+					t.Errorf("%s, key %q: got %d %s, want the request body", name, key, got.Code, got.Body)
+				}
+			}
+		})
+	}
 }
 
 func TestBodyCannotBeRead(t *testing.T) {

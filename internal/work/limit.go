@@ -28,6 +28,8 @@ const (
 	// DefaultLimit is the default for [NewLimit], in bytes. It suits a process with 1 GiB of
 	// memory.
 	DefaultLimit = 128 << 20
+	// maxLimit caps a limit, so that its multiples don't overflow.
+	maxLimit = 1 << 60
 	// smallSize is the size up to which bodies and metadata need no reservation.
 	smallSize = 64 << 10
 	// maxWait is how long a request waits for a reservation.
@@ -70,7 +72,7 @@ type sharedText struct {
 
 // NewLimit returns a budget of the given number of bytes.
 func NewLimit(bytes int64) *Limit {
-	quarter := max(bytes/4, 1)
+	quarter := max(min(bytes, maxLimit)/4, 1)
 	return &Limit{
 		bodies: semaphore.NewWeighted(2 * quarter), metadata: semaphore.NewWeighted(2 * quarter),
 		slowBodies: semaphore.NewWeighted(quarter), largest: quarter,

@@ -84,9 +84,9 @@ func (s *Store) reachedLimit(principal store.Hash) string {
 		return "the limit MaxEntries is reached"
 	case s.bytes >= s.options.MaxBytes:
 		return "the limit MaxBytes is reached"
-	case own.entries >= (s.options.MaxEntries+1)/2:
+	case own.entries > (s.options.MaxEntries-1)/2:
 		return "the principal has half of MaxEntries, the limit for one principal"
-	case own.bytes >= (s.options.MaxBytes+1)/2:
+	case own.bytes > (s.options.MaxBytes-1)/2:
 		return "the principal has half of MaxBytes, the limit for one principal"
 	}
 	return ""

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"strings"
 	"sync"
 	"testing"
@@ -32,6 +33,8 @@ func TestLimits(t *testing.T) {
 		"a single entry":           {memory.Options{MaxEntries: 1}, 1, 0, 1, "MaxEntries"},
 		"a single byte":            {memory.Options{MaxBytes: 1}, 1, 1, 1, "MaxBytes"},
 		"the default":              {memory.Options{}, 4, 0, memory.DefaultMaxEntries, "the limit MaxEntries is reached"},
+		"unlimited bytes":          {memory.Options{MaxEntries: 8, MaxBytes: math.MaxInt64}, 1, 100, 4, "half of MaxEntries"},
+		"unlimited entries":        {memory.Options{MaxEntries: math.MaxInt, MaxBytes: 800}, 1, 100, 4, "half of MaxBytes"},
 		"one payload over all":     {memory.Options{MaxBytes: 10}, 1, 1000, 1, "MaxBytes"},
 	} {
 		t.Run(name, func(t *testing.T) {
