@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"net/http"
+	"os"
 	"strings"
 	"syscall"
 	"time"
@@ -89,10 +90,22 @@ func AccessError(verb, location string, err error) error {
 		return cause
 	case errors.Is(err, ErrRejected):
 		return fault.Wrap(cause, fault.Denied, "Cannot %s file: %s: %v; the server's log has the reason", verb, location, ErrRejected)
+	case lacksHardLinks(err):
+		return fault.Wrap(cause, fault.Denied, "Cannot %s file: %s: the file system does not support hard links", verb, location)
 	case errors.Is(err, fs.ErrPermission):
 		return fault.Wrap(cause, fault.Denied, "Cannot %s file: %s: this server has no access", verb, location)
 	}
 	return fault.Wrap(cause, fault.Unavailable, "Cannot %s file: %s: the storage is unavailable", verb, location)
+}
+
+// lacksHardLinks reports whether err comes from a file system without hard links, such as exFAT.
+// Linux reports that as EPERM, and a missing permission as EACCES.
+func lacksHardLinks(err error) bool {
+	link, ok := errors.AsType[*os.LinkError](err)
+	if !ok || link.Op != "link" {
+		return false
+	}
+	return errors.Is(link, syscall.EPERM) || errors.Is(link, errors.ErrUnsupported)
 }
 
 // isClassified reports whether err already determines its HTTP response.
