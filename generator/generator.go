@@ -38,8 +38,9 @@ type Analysis struct {
 	Repaired *document.Document
 	Repairs  []repair.Repair
 	Plan     *plan.Plan
-	Warnings []string // non-fatal problems, one line each
+	Warnings []string // non-fatal problems, one line for each place; see also BriefWarnings
 
+	causes    map[string]cause // by line in Warnings; only for problems with a place in the spec
 	config    Settings
 	isIceberg bool // describes the whole spec, including the operations that Config.Only omits
 }
@@ -220,7 +221,8 @@ func (a *Analysis) renderWithoutLegacyNames() ([]emit.File, error) {
 		}
 		alternative := a.suggestInlineSpelling(err)
 		a.Repairs = append(a.Repairs, repair.KeepRaw(a.Repaired, at, reason))
-		a.warn(a.Repaired.Errorf(at, "%s", a.describeRaw(at, alternative)))
+		// This is never grouped, because "gen report" doesn't render and so couldn't list the places.
+		a.Warnings = append(a.Warnings, formatWarning(*a.Repaired.Errorf(at, "%s", a.describeRaw(at, alternative))))
 	}
 }
 

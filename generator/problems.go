@@ -12,12 +12,6 @@ import (
 	"github.com/onceberg/onceberg/generator/repair"
 )
 
-func (a *Analysis) warn(problems ...*document.Error) {
-	for _, problem := range document.Distinct(problems) {
-		a.Warnings = append(a.Warnings, formatWarning(*problem))
-	}
-}
-
 // removeStaleEntries drops configuration entries that refer to something missing from the spec,
 // with a warning for each. They aren't errors, because a spec update may have removed the target.
 func (a *Analysis) removeStaleEntries() {
@@ -199,5 +193,10 @@ func (a *Analysis) warnAboutRawSchemas() {
 			warnings = append(warnings, locator.Errorf(p, "%s", a.describeRaw(p, "")))
 		}
 	})
-	a.warn(warnings...)
+	for _, warning := range document.Distinct(warnings) {
+		// A schema's own warning names it in the fix, which a group can't do.
+		problem, _ := splitWarning(warning.Problem)
+		a.warnWithCause(warning, problem+"; to accept that, list each under "+a.config.Source.Where("raw")+
+			", after moving any inline ones to components/schemas")
+	}
 }

@@ -46,7 +46,7 @@ func newGenerateCommand(c *config) *cobra.Command {
 				return err
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "%s; written to %s\n", report.Describe(a), settings.Out)
-			printWarnings(cmd, a)
+			printWarnings(cmd, a.BriefWarnings())
 			warnAboutKeys(cmd.ErrOrStderr(), a.Plan, settings)
 			warnAboutErrors(cmd.ErrOrStderr(), a.Plan, settings)
 			warnAboutModels(cmd.ErrOrStderr(), settings)
@@ -72,8 +72,8 @@ func newCheckCommand(c *config) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			printWarnings(cmd, a)
-			warnAboutHiddenKeys(cmd.ErrOrStderr(), a.Plan, settings)
+			printWarnings(cmd, a.BriefWarnings())
+			warnAboutKeys(cmd.ErrOrStderr(), a.Plan, settings)
 			stale, err := a.FindStale(files)
 			if err != nil {
 				return err
@@ -111,7 +111,7 @@ func newReportCommand(c *config) *cobra.Command {
 		Long: "report describes each operation that accepts a key: how each mode handles a retry after\n" +
 			"a failure, how the caller's permissions are checked, which statuses are stored, and\n" +
 			"which response fields are never stored. It also lists the remaining operations and the\n" +
-			"repairs that gen made to the spec.",
+			"repairs that gen made to the spec, and prints every warning for every place.",
 		Example: "  gen report\n" +
 			"  gen report --spec openapi.yaml --format json | jq '.operations[] | select(.idempotent)'",
 		Args: cobra.NoArgs,
@@ -124,7 +124,7 @@ func newReportCommand(c *config) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			printWarnings(cmd, a)
+			printWarnings(cmd, a.Warnings)
 			warnAboutKeys(cmd.ErrOrStderr(), a.Plan, settings)
 			return writeResult(cmd, format, report.New(a))
 		},
@@ -169,7 +169,7 @@ func newDiffCommand(c *config) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			printWarnings(cmd, specs[1])
+			printWarnings(cmd, specs[1].BriefWarnings())
 			warnAboutNewMutations(cmd.ErrOrStderr(), specs[0].Plan, specs[1].Plan, settings)
 			result := diffResult{diff, requestdiff.Compare(specs[0], specs[1])}
 			if err := writeResult(cmd, format, result); err != nil {

@@ -279,6 +279,8 @@ func TestWarnings(t *testing.T) {
 	t.Parallel()
 	const head = "openapi: 3.1.0\ninfo: {title: T, version: '1'}\npaths:\n  /a:\n"
 	const key = "parameters: [{name: idempotency-key, in: header, schema: {type: string}}]"
+	const prefixed = "parameters: [{name: X-Idempotency-Key, in: header, schema: {type: string}}]"
+	const useHeader = "declares X-Idempotency-Key rather than Idempotency-Key, so a retry with that header runs again; set --header X-Idempotency-Key\n"
 	const undeclared = "no operation declares Idempotency-Key"
 	for name, c := range map[string]struct {
 		item string
@@ -303,12 +305,22 @@ func TestWarnings(t *testing.T) {
 			[]string{"only: these operations declare Idempotency-Key but are not generated, so their keys are ignored: b;"},
 		},
 		"the configuration repeats it": {"    post: {operationId: a, responses: {}, " + key + "}\n", []string{"--also", "a"}, []string{"remove a from --also"}},
-		"its header has another name":  {"    post: {operationId: a, responses: {}, " + key + "}\n", []string{"--header", "Request-Id"}, []string{"declares Request-Id"}},
+		"the spec prefixes the header": {"    post: {operationId: a, responses: {}, " + prefixed + "}\n", nil, []string{useHeader}},
+		"also doesn't hide the prefix": {"    post: {operationId: a, responses: {}, " + prefixed + "}\n", []string{"--also", "a"}, []string{useHeader}},
+		"also leaves others without a key": {
+			"    post: {operationId: a, responses: {}}\n    put: {operationId: b, responses: {}, " + prefixed + "}\n    patch: {operationId: c, responses: {}}\n",
+			[]string{"--also", "a"},
+			[]string{useHeader, "runs them again: c;"},
+		},
+		"header names the prefixed one": {"    post: {operationId: a, responses: {}, " + prefixed + "}\n", []string{"--header", "x-idempotency-key"}, nil},
+		"the spec has both headers":     {"    " + prefixed + "\n    post: {operationId: a, responses: {}, " + key + "}\n", nil, nil},
+		"its header has another name":   {"    post: {operationId: a, responses: {}, " + key + "}\n", []string{"--header", "Request-Id"}, []string{"declares idempotency-key rather than Request-Id"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			for _, command := range []string{"generate", "report"} {
-				args := append([]string{command, "--spec", "-", "--models", "2", "--out", filepath.Join(t.TempDir(), "out")}, c.args...)
+			out := filepath.Join(t.TempDir(), "out")
+			for _, command := range []string{"generate", "check", "report"} {
+				args := append([]string{command, "--spec", "-", "--models", "2", "--out", out}, c.args...)
 				r := gen(head+c.item, args...)
 				if r.code != exitOK || strings.Count(r.stderr, "\n") != len(c.want) {
 					t.Errorf("%s: exit %d, stderr %q", command, r.code, r.stderr)

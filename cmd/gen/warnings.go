@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -20,8 +21,8 @@ func warnf(w io.Writer, format string, args ...any) {
 	fmt.Fprintln(w, "gen: warning:", fmt.Sprintf(format, args...))
 }
 
-func printWarnings(cmd *cobra.Command, a *generator.Analysis) {
-	for _, warning := range a.Warnings {
+func printWarnings(cmd *cobra.Command, warnings []string) {
+	for _, warning := range warnings {
 		warnf(cmd.ErrOrStderr(), "%s", warning)
 	}
 }
@@ -63,10 +64,12 @@ func lacksKey(p *plan.Plan, op plan.Operation, c generator.Settings) bool {
 func warnAboutMissingKeys(w io.Writer, p *plan.Plan, c generator.Settings) {
 	where := c.Source.Where
 	declaresKeys := p.CountMutationsWithKey() > 0
+	hasOtherHeader := warnAboutOtherHeader(w, p, c)
 	var missing []string
 	for _, op := range p.Operations {
 		switch {
 		case !lacksKey(p, op, c):
+		case hasOtherHeader && (!p.AcceptsKeys() || otherKeyHeaders(op) != nil): // also would be the wrong fix
 		case op.ID == "createView" && p.IsIceberg && declaresKeys:
 			warnf(w, "createView accepts no %s, but Iceberg's Java client sends one and retries; list it under %s",
 				p.KeyHeader, where("also"))
@@ -78,12 +81,49 @@ func warnAboutMissingKeys(w io.Writer, p *plan.Plan, c generator.Settings) {
 	switch {
 	case len(missing) == 0:
 	case !declaresKeys && !p.AcceptsKeys():
-		warnf(w, "no operation declares %s, so none is idempotent; list operations under %s, or set %s to the name in the spec",
+		warnf(w, "no operation declares %s, so none is idempotent; list operations under %s, or set %s to the spec's own key header if it has one",
 			p.KeyHeader, where("also"), where("header"))
 	default:
 		warnf(w, "these operations accept no %s, so a retry runs them again: %s; %s",
 			p.KeyHeader, strings.Join(missing, ", "), missingKeyFix("each", c.Source))
 	}
+}
+
+// warnAboutOtherHeader warns if the spec seems to use another name for the key than the configured
+// one, and reports whether it did. Listing operations under also doesn't silence it, because the
+// guard would still ignore the header that clients send.
+func warnAboutOtherHeader(w io.Writer, p *plan.Plan, c generator.Settings) bool {
+	needsKey := func(op plan.Operation) bool { return op.Idempotent || lacksKey(p, op, c) }
+	if p.CountMutationsWithKey() > 0 || !slices.ContainsFunc(p.Operations, needsKey) {
+		return false
+	}
+	names := otherKeyHeaders(p.Operations...)
+	if len(names) == 0 {
+		return false
+	}
+	var settings []string
+	for _, name := range names {
+		settings = append(settings, c.Source.WithValue("header", name))
+	}
+	warnf(w, "the spec declares %s rather than %s, so a retry with that header runs again; set %s%s",
+		strings.Join(names, " and "), p.KeyHeader, strings.Join(settings, " or "), c.Source.InFile("header"))
+	return true
+}
+
+// otherKeyHeaders returns the distinct request headers, apart from the configured key, whose names
+// contain "idempotency".
+func otherKeyHeaders(operations ...plan.Operation) []string {
+	var names []string
+	for _, op := range operations {
+		for _, parameter := range slices.Sorted(maps.Keys(op.Parameters)) {
+			name, isHeader := strings.CutPrefix(parameter, "header ")
+			isKnown := slices.ContainsFunc(names, func(known string) bool { return strings.EqualFold(known, name) })
+			if isHeader && !isKnown && strings.Contains(strings.ToLower(name), "idempotency") {
+				names = append(names, name)
+			}
+		}
+	}
+	return names
 }
 
 func missingKeyFix(subject string, source generator.Source) string {
@@ -152,10 +192,15 @@ func warnAboutErrors(w io.Writer, p *plan.Plan, c generator.Settings) {
 
 // warnAboutRedundantAlso warns about operations in c.Also for which the spec declares the key.
 func warnAboutRedundantAlso(w io.Writer, p *plan.Plan, c generator.Settings) {
+	var redundant []string
 	for _, op := range p.Operations {
 		if op.DeclaresKey() && slices.Contains(c.Also, op.ID) {
-			warnf(w, "the spec already declares %s for %s; remove %[2]s from %[3]s", p.KeyHeader, op.ID, c.Source.Where("also"))
+			redundant = append(redundant, op.ID)
 		}
+	}
+	if len(redundant) > 0 {
+		warnf(w, "the spec already declares %s for %s; remove %[2]s from %[3]s",
+			p.KeyHeader, strings.Join(redundant, ", "), c.Source.Where("also"))
 	}
 }
 
@@ -163,12 +208,23 @@ func warnAboutRedundantAlso(w io.Writer, p *plan.Plan, c generator.Settings) {
 // new or accepted a key in the old one.
 func warnAboutNewMutations(w io.Writer, old, new *plan.Plan, c generator.Settings) {
 	oldIndex := plan.NewIndex(old.Operations)
+	hasOtherHeader := warnAboutOtherHeader(w, new, c)
+	var missing []string
 	for _, op := range new.Operations {
 		before, exists := oldIndex.Find(op.ID)
 		lackedKeyBefore := exists && !before.Idempotent
-		if lacksKey(new, op, c) && !lackedKeyBefore {
-			warnf(w, "the new spec has no %s for %s, so a retry runs it again; %s", new.KeyHeader, op.ID, missingKeyFix("it", c.Source))
+		usesOtherHeader := hasOtherHeader && otherKeyHeaders(op) != nil
+		if lacksKey(new, op, c) && !lackedKeyBefore && !usesOtherHeader {
+			missing = append(missing, op.ID)
 		}
+	}
+	if len(missing) > 0 {
+		subject := "it"
+		if len(missing) > 1 {
+			subject = "each"
+		}
+		warnf(w, "the new spec has no %s for %s, so a retry runs %s again; %s",
+			new.KeyHeader, strings.Join(missing, ", "), subject, missingKeyFix(subject, c.Source))
 	}
 	warnAboutRedundantAlso(w, new, c)
 	warnAboutHiddenKeys(w, new, c)

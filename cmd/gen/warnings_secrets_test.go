@@ -67,3 +67,17 @@ func TestRedirectsGetTheSameWarnings(t *testing.T) {
 		expectWarning(t, r, problem, "")
 	}
 }
+
+func TestSecretInAResponseThatMayBeJSON(t *testing.T) {
+	t.Parallel()
+	jobs := jobsSpec("{properties: {token: {type: string}}}")
+	for content, problem := range map[string]string{
+		"'*/*'":                      "a retry gets a 500 only if the body of the */* response isn't JSON",
+		"text/json":                  "only if the body of the text/json response isn't JSON",
+		"image/*":                    "the response in image/* is not stored",
+		"'*/*': {}, application/xml": "the response in application/xml is not stored",
+	} {
+		r := reportOn(strings.Replace(jobs, "application/json", content, 1), "--only=addJob", "--except=putJob")
+		expectWarning(t, r, problem, "under --stored-fields")
+	}
+}

@@ -1,7 +1,10 @@
 package main
 
 import (
+	"encoding/json"
+	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -81,8 +84,125 @@ func TestRepeatedEntriesGetOneWarning(t *testing.T) {
 	t.Parallel()
 	jobs := jobsSpec("{type: string}")
 	expectWarning(t, reportOn(jobs, "--also=addJob,addJob"), "already declares", "from --also")
+	expectWarning(t, reportOn(jobs, "--also=addJob,putJob"), "already declares", "remove putJob, addJob from --also")
 	expectWarning(t, reportOn(jobs, "--except=gone,gone"), `no operation "gone"`, "from --except")
 	expectWarning(t, gen("", "diff", "--only=gone,createPayment,gone", payments, payments), "no operation gone", "from --only")
+}
+
+func TestDiffWarnsOnceAboutLostKeys(t *testing.T) {
+	t.Parallel()
+	jobs := jobsSpec("{type: string}")
+	old := filepath.Join(saveFiles(t, map[string]string{"old.yaml": jobs}), "old.yaml")
+	diffWith := func(header string) result {
+		return gen(strings.Replace(jobs, "Idempotency-Key", header, 1), "diff", old, "-")
+	}
+	expectWarning(t, diffWith("Other"), "for putJob, addJob, so a retry runs each again", "to opt out")
+	expectWarning(t, diffWith("X-Idempotency-Key"), "rather than", "set --header X-Idempotency-Key")
+}
+
+// orderSpec returns a spec whose request body has one property for each schema. Property a refers
+// to component A, and so on.
+func orderSpec(schemas ...string) string {
+	var properties, components []string
+	for i, schema := range schemas {
+		properties = append(properties, fmt.Sprintf("%c: {$ref: '#/components/schemas/%c'}", 'a'+i, 'A'+i))
+		components = append(components, fmt.Sprintf("%c: %s", 'A'+i, schema))
+	}
+	body := bodyOf("application/json", "{schema: {properties: {"+strings.Join(properties, ", ")+"}}}")
+	return strings.Replace(refundsSpec(body), "3.0.3", "3.1.0", 1) + "components: {schemas: {" + strings.Join(components, ", ") + "}}\n"
+}
+
+func TestOneCauseIsPrintedOnce(t *testing.T) {
+	t.Parallel()
+	const lookahead = "{type: string, pattern: '(?!a)'}"
+	for name, c := range map[string]struct {
+		schema       string
+		places       int
+		problem, fix string
+	}{
+		"two patterns":  {lookahead, 2, "(in 2 places: #/components/schemas/A/pattern, #/components/schemas/B/pattern); ", "with an overlay"},
+		"many patterns": {lookahead, 5, `#/components/schemas/C/pattern and 2 more, which "gen report" lists); `, "with an overlay"},
+		"raw schemas":   {"{type: [string, integer]}", 4, "(in 4 places: ", "list each under --raw, after moving any inline ones to components/schemas"},
+		"collisions":    {"{properties: {user_id: {type: string}, userId: {type: string}}}", 4, "(in 4 places: ", "with x-go-name"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			text := orderSpec(slices.Repeat([]string{c.schema}, c.places)...)
+			args := []string{"--spec=-", "--models=2", "--validate", "--out", t.TempDir()}
+			expectWarning(t, gen(text, args...), c.problem, c.fix)
+			expectWarning(t, gen(text, append(args, "check")...), c.problem, c.fix)
+
+			r := reportOn(text, "--models=2", "--validate", "--format=json")
+			var listed struct{ Warnings []string }
+			if err := json.Unmarshal([]byte(r.stdout), &listed); err != nil {
+				t.Fatal(err)
+			}
+			if len(listed.Warnings) != c.places || strings.Count(r.stderr, "\n") != c.places {
+				t.Errorf("want %d warnings in each, got %q and %q", c.places, listed.Warnings, r.stderr)
+			}
+		})
+	}
+}
+
+func TestKeywordsThatRestrictNothing(t *testing.T) {
+	t.Parallel()
+	for keyword, want := range map[string]string{
+		"propertyNames: {type: string}":                    "",
+		"propertyNames: {type: [string], description: ID}": "",
+		"propertyNames: true":                              "",
+		"propertyNames: {$ref: '#/components/schemas/B'}":  "",
+		"unevaluatedProperties: {}":                        "",
+		"propertyNames: {type: string, maxLength: 3}":      "keyword propertyNames",
+		"propertyNames: {type: integer}":                   "keyword propertyNames",
+		"propertyNames: false":                             "keyword propertyNames",
+		"propertyNames: {$ref: '#/components/schemas/C'}":  "keyword propertyNames",
+		"unevaluatedProperties: {type: string}":            "keyword unevaluatedProperties",
+	} {
+		t.Run(keyword, func(t *testing.T) {
+			t.Parallel()
+			text := orderSpec("{type: object, "+keyword+"}", "{type: string}", "{type: string, enum: [a]}")
+			expectWarning(t, reportOn(text, "--validate"), want, "")
+		})
+	}
+}
+
+func TestRoutingWarnings(t *testing.T) {
+	t.Parallel()
+	const versions = "/v1/{prefix}/a/{x} /v2/{prefix}/a/{y}"
+	for _, c := range []struct{ paths, router, printed, reportOnly string }{
+		{versions, "echo", "", "op0 for op1, op1 for op0, because"},
+		{versions, "none", "don't use v1 or v2 as a segment of a prefix", ""},
+		{versions + " /{a}/{b}/{c}/{d}", "http", "op0 for op2, op1 for op2", "op0 for op1, op1 for op0, because"},
+		{"/v1/{prefix}/a /v2/{prefix}/{x}", "echo", "may mistake", ""},
+	} {
+		t.Run(c.router+" "+c.paths, func(t *testing.T) {
+			t.Parallel()
+			text := "openapi: 3.1.0\npaths:\n"
+			for i, path := range strings.Fields(c.paths) {
+				text += fmt.Sprintf("  %s: {get: {operationId: op%d}}\n", path, i)
+			}
+			r := gen(text, "--spec=-", "--models=2", "--router", c.router, "--out", t.TempDir())
+			expectWarning(t, r, c.printed, "")
+			rest := strings.Replace(reportOn(text, "--router", c.router).stderr, r.stderr, "", 1)
+			expectWarning(t, result{stderr: rest}, c.reportOnly, "")
+		})
+	}
+}
+
+func TestColonParameterWarning(t *testing.T) {
+	t.Parallel()
+	const item = ": {parameters: [{name: id, in: path}, {name: Idempotency-Key, in: header}], get: {}, put: {}}\n"
+	for path, fix := range map[string]string{
+		"/pets/:id":      "write it as {id}",
+		"/pets/:id.json": "write it as {id}",
+		"/pets/:id/toys": "write it as {id}",
+		"/pets/{id}:id":  "",
+		"/pets:identify": "",
+	} {
+		for _, router := range []string{"echo", "none"} {
+			expectWarning(t, reportOn("openapi: 3.1.0\npaths:\n  "+path+item, "--router", router), fix, fix)
+		}
+	}
 }
 
 func TestRawSchemaWarningEndsWithItsFix(t *testing.T) {
@@ -154,7 +274,7 @@ actions:
 `})
 	expectWarning(t, reportOn(older, "--also=createView", "--overlays", filepath.Join(dir, "keys.yaml")), "", "")
 	expectWarning(t, reportOn(older, "--also=createView", "--router=none"), "", "")
-	expectWarning(t, reportOn(older, "--header=Undeclared"), "no operation declares", "")
+	expectWarning(t, reportOn(older, "--header=Undeclared"), "rather than Undeclared", "set --header Idempotency-Key")
 }
 
 func TestUnadvertisedKeysWarningInOtherLayouts(t *testing.T) {

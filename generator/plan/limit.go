@@ -4,8 +4,10 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/spelling"
 )
 
 // Limit is a validation keyword, such as maxLength, and its value. It mirrors codec.Limit.
@@ -78,10 +80,34 @@ func (b *shapeBuilder) limit(s flatSchema, part schemaAt, keyword string) (Limit
 			return Limit{keyword, "0"}, true
 		}
 		return Limit{keyword, value.Text}, true
+	case keyword == "propertyNames" && b.allowsAll(value, "string", maxDepth):
+	case strings.HasPrefix(keyword, "unevaluated") && b.allowsAll(value, "", maxDepth):
 	case slices.Contains(unenforcedKeywords, keyword):
 		b.warnUnenforced(part.at.To(keyword), "the keyword "+keyword)
 	}
 	return Limit{}, false
+}
+
+// allowsAll reports whether a schema evidently allows every value of a JSON type, or of any type if
+// jsonType is empty. depth bounds the chain of references.
+func (b *shapeBuilder) allowsAll(schema *document.Node, jsonType string, depth int) bool {
+	if schema == nil || depth == 0 {
+		return false
+	}
+	for keyword, value := range schema.Members() {
+		allowed := slices.Contains(spelling.Annotations, keyword) || strings.HasPrefix(keyword, "x-")
+		switch keyword {
+		case "type":
+			allowed = slices.Contains(value.Strings(), jsonType)
+		case "$ref":
+			target, _ := schema.Ref()
+			allowed = b.allowsAll(b.doc.Lookup(target), jsonType, depth-1)
+		}
+		if !allowed {
+			return false
+		}
+	}
+	return schema.Kind == document.Object || schema.True()
 }
 
 func (b *shapeBuilder) warnOnce(at document.Pointer, text string) {

@@ -45,6 +45,9 @@ type Plan struct {
 	Values map[document.Pointer]Values
 	// Warnings lists the non-fatal problems.
 	Warnings []*document.Error
+	// MinorWarnings are the entries of Warnings that don't affect the generated handlers and that
+	// most projects can ignore.
+	MinorWarnings []*document.Error `json:"-"`
 }
 
 // Options correct and extend the spec.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/media"
 )
 
 // warnAboutReplays warns if stripping secrets from a replay removes data that clients may need.
@@ -119,16 +120,27 @@ func shortList(items []string) string {
 // the guard cannot remove them.
 func (b *builder) warnAboutUnstoredBody(op Operation) {
 	at := operationPointer(op).To("responses")
+	mayBeJSON := ""
 	for status, response := range b.read.Lookup(at).Members() {
-		for mediaType, media := range b.read.Resolve(response).Get("content").Members() {
-			isText := b.read.Resolve(media.Get("schema")).Get("type").Str() == "string"
+		for mediaType, content := range b.read.Resolve(response).Get("content").Members() {
+			isText := b.read.Resolve(content.Get("schema")).Get("type").Str() == "string"
 			canRemoveSecrets := IsJSON(mediaType) && !isText
-			if strings.HasPrefix(status, "2") && !canRemoveSecrets {
+			base := media.Base(mediaType)
+			switch {
+			case !strings.HasPrefix(status, "2") || canRemoveSecrets:
+			case !isText && (base == "*/*" || base == "application/*" || media.IsUnofficialJSON(mediaType)):
+				mayBeJSON = cmp.Or(mayBeJSON, mediaType)
+			default:
 				b.warn(at, "the response in %s is not stored, so its retry gets a 500, because the guard cannot remove a secret from it; %s",
 					mediaType, b.storedFieldsFix())
 				return
 			}
 		}
+	}
+	if mayBeJSON != "" {
+		b.warn(at, "a retry gets a 500 only if the body of the %s response isn't JSON, because the guard cannot remove a secret "+
+			"from other formats and doesn't store them; declare the response as application/json if it is always JSON, or %s",
+			mayBeJSON, b.storedFieldsFix())
 	}
 }
 
@@ -138,9 +150,9 @@ func (b *builder) successSchemas(op document.Pointer) []*document.Node {
 	for status, response := range b.read.Lookup(op.To("responses")).Members() {
 		isDefaultSuccess := status == "default" && !b.doc.Lookup(op.To("responses", status)).IsErrorResponse()
 		isSuccess := strings.HasPrefix(status, "2") || strings.HasPrefix(status, "3") || isDefaultSuccess
-		for mediaType, media := range b.read.Resolve(response).Get("content").Members() {
+		for mediaType, content := range b.read.Resolve(response).Get("content").Members() {
 			if isSuccess && IsJSON(mediaType) {
-				schemas = append(schemas, b.read.Resolve(media.Get("schema")))
+				schemas = append(schemas, b.read.Resolve(content.Get("schema")))
 			}
 		}
 	}

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -61,16 +62,44 @@ func (b *builder) planRoutes(p *Plan) {
 	acceptsKeys := p.AcceptsKeys()
 	for i, op := range p.Operations {
 		p.Operations[i].Verbatim = !acceptsKeys || pathtemplate.LooksMistaken(op.Path)
-		// The application's router probably treats the segment as a parameter; the guard doesn't.
-		if b.opts.TableOnly && op.Idempotent && strings.Contains(op.Path, "/:") {
-			b.warn(operationPointer(op), "a segment that starts with a colon is literal text, so keys are ignored if your router "+
-				"treats it as a parameter; write a parameter as {name}")
-		}
+		b.warnAboutColons(op)
 	}
 	if !b.opts.TableOnly {
 		b.warnAboutHiddenOperations(p)
 	}
 	b.warnAboutAmbiguousOperations(p)
+}
+
+// warnAboutColons warns about parameters that op's path writes in Echo's syntax, as in /pets/:id.
+func (b *builder) warnAboutColons(op Operation) {
+	if !strings.Contains(op.Path, ":") {
+		return
+	}
+	isDeclared := false
+	for _, key := range slices.Sorted(maps.Keys(op.Parameters)) {
+		name, inPath := strings.CutPrefix(key, "path ")
+		if inPath && hasColonParameter(op.Path, name) {
+			isDeclared = true
+			b.warn(document.Pointer("/paths").To(op.Path), "OpenAPI treats :%s as literal text, so the parameter %[1]s is ignored "+
+				"and a request with a value in its place doesn't match the path; write it as {%[1]s}", name)
+		}
+	}
+	// The application's router probably treats the segment as a parameter; the guard doesn't.
+	if !isDeclared && b.opts.TableOnly && op.Idempotent && strings.Contains(op.Path, "/:") {
+		b.warn(operationPointer(op), "a segment that starts with a colon is literal text, so keys are ignored if your router "+
+			"treats it as a parameter; write a parameter as {name}")
+	}
+}
+
+var startsWithWord = regexp.MustCompile(`^\w`)
+
+// hasColonParameter reports whether path contains :name, but not {name}.
+func hasColonParameter(path, name string) bool {
+	if strings.Contains(path, "{"+name+"}") {
+		return false
+	}
+	followers := strings.Split(path, ":"+name)[1:]
+	return slices.ContainsFunc(followers, func(text string) bool { return !startsWithWord.MatchString(text) })
 }
 
 // warnAboutAmbiguousOperations warns about the operations that the guard can't always identify
@@ -89,29 +118,66 @@ func (b *builder) warnAboutAmbiguousOperations(p *Plan) {
 			"put a literal segment before it, or rename it", strings.Join(unanchored, ", "))
 	}
 
-	var pairs []string
+	var pairs, versionPairs, versions []string
 	for i, op := range p.Operations {
+		// One pair of each kind is enough, but a harmless one must not hide the other.
+		var hasPair, hasVersionPair bool
 		for j, other := range p.Operations {
 			if i == j || op.Method != other.Method || !suffixes[j].Captures(suffixes[i]) {
 				continue
 			}
-			if suffixes[i].HasPrefix || suffixes[j].HasPrefix {
+			switch {
+			case areVersions(suffixes[i], suffixes[j]):
+				versions = append(versions, versionOf(suffixes[i]), versionOf(suffixes[j]))
+				if !hasVersionPair {
+					versionPairs = append(versionPairs, op.ID+" for "+other.ID)
+				}
+				hasVersionPair = true
+			case hasPair:
+			case suffixes[i].HasPrefix || suffixes[j].HasPrefix:
+				hasPair = true
 				pairs = append(pairs, op.ID+" for "+other.ID)
-			} else {
+			default:
+				hasPair = true
 				b.warn(operationPointer(op), "Middleware and Protect may mistake %s for %s, because under a base path, "+
 					"%s also matches the end of its path; change one of the paths, start both with the base path, "+
 					"or remove it with http.StripPrefix before the guard", op.ID, other.ID, other.Path)
 			}
-			break
 		}
 	}
-	// These share one warning, because a spec with /v1/{prefix} and /v2/{prefix} has a pair for
-	// every operation.
+
+	const problem = "with some prefixes, Middleware and Protect may mistake %s, because they match the end of a path " +
+		"and let {prefix} span any number of segments; "
 	if len(pairs) > 0 {
-		b.warn("/paths", "with some prefixes, Middleware and Protect may mistake %s, because they match the end of a path "+
-			"and let {prefix} span any number of segments; change one path of each pair",
-			strings.Join(pairs, ", "))
+		b.warn("/paths", problem+"change one path of each pair", strings.Join(pairs, ", "))
 	}
+	if len(versionPairs) > 0 {
+		b.warn("/paths", problem+"don't use %s as a segment of a prefix or base path, or change one path of each pair",
+			strings.Join(versionPairs, ", "), strings.Join(slices.Compact(slices.Sorted(slices.Values(versions))), " or "))
+		if !b.opts.TableOnly { // generated handlers route both versions correctly
+			p.MinorWarnings = append(p.MinorWarnings, b.warnings[len(b.warnings)-1])
+		}
+	}
+}
+
+// areVersions reports whether two paths differ only in the literal segment before {prefix}, as
+// /v1/{prefix}/tables and /v2/{prefix}/tables do.
+func areVersions(a, b pathtemplate.Suffix) bool {
+	if versionOf(a) == "" || versionOf(b) == "" {
+		return false
+	}
+	isSame := func(x, y string) bool {
+		return pathParameter.ReplaceAllString(x, "{}") == pathParameter.ReplaceAllString(y, "{}")
+	}
+	return slices.EqualFunc(a.Head[:len(a.Head)-1], b.Head[:len(b.Head)-1], isSame) && slices.EqualFunc(a.Tail, b.Tail, isSame)
+}
+
+// versionOf returns the segment before {prefix} if it is a literal, and otherwise "".
+func versionOf(s pathtemplate.Suffix) string {
+	if len(s.Head) == 0 || pathParameter.MatchString(s.Head[len(s.Head)-1]) {
+		return ""
+	}
+	return s.Head[len(s.Head)-1]
 }
 
 // encodedPattern matches the escapes that Echo decodes to characters that a route can't contain.
