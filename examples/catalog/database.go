@@ -42,11 +42,34 @@ func openDatabase(ctx context.Context, file, dsn string) (*bun.DB, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := checkIsolation(ctx, db); err != nil {
+		db.Close()
+		return nil, err
+	}
 	if err := migrate(ctx, db); err != nil {
 		db.Close()
 		return nil, fmt.Errorf("create the tables of the database: %w", err)
 	}
 	return db, nil
+}
+
+// checkIsolation rejects PostgreSQL's repeatable read level. At that level, a request that waited
+// for a namespace lock still checks names against its old snapshot, so a table and a view could get
+// the same name, or a namespace could lose its parent.
+func checkIsolation(ctx context.Context, db *bun.DB) error {
+	if db.Dialect().Name() != dialect.PG {
+		return nil
+	}
+	var level string
+	if err := db.QueryRowContext(ctx, "SHOW transaction_isolation").Scan(&level); err != nil {
+		return fmt.Errorf("read the isolation level: %w", err)
+	}
+	if level == "repeatable read" {
+		return errors.New("PostgreSQL's repeatable read isolation level is not supported; " +
+			"set default_transaction_isolation=read%20committed in the connection URL, or connect as the server's user and run: " +
+			"ALTER ROLE CURRENT_USER SET default_transaction_isolation = 'read committed'")
+	}
+	return nil
 }
 
 func migrate(ctx context.Context, db *bun.DB) error {
