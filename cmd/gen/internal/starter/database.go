@@ -13,8 +13,8 @@ import (
 type database struct {
 	// Library is bun, gorm, pgx, or sql for database/sql.
 	Library string
-	// Dialect names bun's dialect package. It is empty if Library is bun, because a bun.DB already
-	// knows its dialect.
+	// Dialect names bun's dialect package. If Library is bun, it is set only for MySQL, which gets
+	// advice of its own; a bun.DB already knows its dialect.
 	Dialect string
 	// evidence is the import path that identifies this setup. For GORM, it is the driver package.
 	evidence string
@@ -54,9 +54,13 @@ func (m *module) findDatabase(server existingCode) database {
 	for _, code := range []existingCode{server, whole} {
 		imports := m.followImports(code.serverImports)
 		for _, known := range databases {
-			if imports[known.evidence] {
-				return known
+			if !imports[known.evidence] {
+				continue
 			}
+			if known.Library == "bun" && imports[bunModule+"/dialect/"+mysqlDialect] {
+				known.Dialect = mysqlDialect
+			}
+			return known
 		}
 	}
 	// A new module may require a library before any code imports it. Indirect requirements belong

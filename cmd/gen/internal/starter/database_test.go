@@ -13,6 +13,7 @@ func TestLinesFitDatabase(t *testing.T) {
 		pgxpool = "github.com/jackc/pgx/v5/pgxpool"
 		pq      = "github.com/lib/pq"
 		gorm    = "gorm.io/driver/postgres"
+		mysql   = "github.com/go-sql-driver/mysql"
 		sqlite  = "modernc.org/sqlite"
 		sibling = "module acme/data\n"
 		work    = "go 1.26.0\nuse .\nuse ./data\n"
@@ -36,6 +37,12 @@ func TestLinesFitDatabase(t *testing.T) {
 		"indirect requirement":                   {files: files{"a.go": program}, modLines: "require github.com/jackc/pgx/v5 v5.0.0 // indirect", want: "keys.db"},
 		"bun from an earlier init":               {files: files{"a.go": code(pgxpool)}, modLines: "require " + bunModule + " v1.3.0", want: "pgxtx.Join(pool)"},
 		"new folder":                             {files: files{"a.go": code(pgxpool)}, dir: "lake", want: "pgxtx.Join(pool)"},
+		"MySQL":                                  {files: files{"a.go": code(mysql)}, want: "VARBINARY"},
+		"existing handlers on MySQL":             {files: files{"a.go": code(mysql)}, isPlain: true, want: "VARBINARY"},
+		"new folder on MySQL":                    {files: files{"a.go": code(mysql)}, dir: "lake", want: "VARBINARY"},
+		"GORM on MySQL":                          {files: files{"a.go": code("gorm.io/driver/mysql")}, want: "VARBINARY"},
+		"bun on MySQL":                           {files: files{"a.go": code(bunModule, bunModule+"/dialect/mysqldialect")}, want: "VARBINARY"},
+		"bun on PostgreSQL":                      {files: files{"a.go": code(bunModule, bunModule+"/dialect/pgdialect")}, want: "bunguard.New(ctx, db,"},
 		"two servers in a module": {
 			files: files{"one/a.go": code("acme/lake/db"), "db/a.go": code(pq), "two/a.go": code(gorm)}, dir: "one", want: "joined := bunstore.Join(pool)",
 		},
@@ -62,6 +69,9 @@ func TestLinesFitDatabase(t *testing.T) {
 			}
 			if err != nil || !strings.Contains(string(printed), test.want) {
 				t.Errorf("want %q in %s (%v)", test.want, printed, err)
+			}
+			if strings.Contains(string(printed), "VARBINARY") != (test.want == "VARBINARY") {
+				t.Errorf("the advice on names is only for MySQL: %s", printed)
 			}
 			isTransactional := strings.Contains(string(printed), "ModeTransactional")
 			if isTransactional != strings.Contains(string(printed), "commits after your function has returned") {

@@ -64,9 +64,7 @@ func (p *Project) addSpecAndConfig(source string, v values) error {
 		v.Summaries = summariesFile
 		p.addIfMissing(summariesFile, spec.Summaries())
 	}
-	if p.adoption != nil {
-		p.adoption.IsOtherAPI = isOther
-	}
+	p.isOtherAPI = isOther
 	settings, err := newConfig(v)
 	if d != nil && !p.writesServer {
 		settings = pruneConfig(settings, d)

@@ -50,6 +50,9 @@ func (p *Project) addStubs(o Options, config generator.Config, v values, code ex
 	if err := p.addGenerator(o.Spec, config, v); err != nil {
 		return err
 	}
+	if p.adoption != nil {
+		p.adoption.IsOtherAPI = p.isOtherAPI
+	}
 	if !code.runsGenerator {
 		if err := p.addGenerateDirective(config); err != nil {
 			return err
@@ -60,6 +63,7 @@ func (p *Project) addStubs(o Options, config generator.Config, v values, code ex
 	}
 	lines := newAdoption(v.Router, p.module.findDatabase(code), true)
 	lines.Generated = &v
+	lines.IsOtherAPI = p.isOtherAPI
 	if !code.found {
 		p.imports = lines.libraryImports()
 	}
