@@ -3,6 +3,7 @@ package main
 import (
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -12,17 +13,18 @@ func TestHeavyStubsExplainTablesAndViews(t *testing.T) {
 	p := newStubsProject(t, newStubsModule(t), "--spec", icebergSpec, "--models", "2", "--raw", "TableMetadata")
 	all := p.stubs("server", "--all")
 	commitRule := []string{
-		"Lock ", "requires the old metadata location", "Never insert", "repeat from", "503 after several rounds",
+		"requires the old metadata location", "Never insert", "repeat from", "503 after several rounds",
 		"Never return 409 directly", "docs/library/handlers.md#commits",
 	}
+	tableCommit := slices.Concat(commitRule, []string{"commit.Creates()", "namespace's row first", "table's row", "handlers.md#mysql"})
 	for file, want := range map[string][]string{
 		"create_table": {
 			"metadata.CreateTable(in.Body,", "FileLocation() is empty, the creation is staged", "plain INSERT",
 			"result.Metadata = table.JSON()", "result.MetadataLocation.Set(table.FileLocation())", "!raw setting",
 		},
-		"update_table":       append(commitRule, "commit.Creates()", "result.MetadataLocation = table.FileLocation()"),
-		"commit_transaction": append(commitRule, "metadata.Transaction", "RunInTx"),
-		"replace_view":       append(commitRule, "current.Replace(ctx, in.Body)", "list ViewMetadata under"),
+		"update_table":       slices.Concat(tableCommit, []string{"result.MetadataLocation = table.FileLocation()"}),
+		"commit_transaction": slices.Concat(tableCommit, []string{"metadata.Transaction", "RunInTx"}),
+		"replace_view":       append(commitRule, "Lock ", "current.Replace(ctx, in.Body)", "list ViewMetadata under"),
 		"register_table":     {"files.ParseTable("},
 		"load_table":         {"table.SelectSnapshots"},
 		"create_view":        {"metadata.CreateView("},
@@ -50,7 +52,7 @@ func TestHeavyStubsExplainTablesAndViews(t *testing.T) {
 			t.Errorf("package metadata has no %s", use[0])
 		}
 	}
-	checkFragments(t, readText(t, "../../docs/library/handlers.md"), "\n### Commits\n")
+	checkFragments(t, readText(t, "../../docs/library/handlers.md"), "\n### Commits\n", "\n### MySQL\n")
 }
 
 func TestStubGuidanceFollowsTheSpec(t *testing.T) {
