@@ -82,7 +82,7 @@ func TestAdoption(t *testing.T) {
 		},
 		"Gin in a workspace": {
 			modules: "github.com/gin-gonic/gin@v1.10.1", imports: `"github.com/gin-gonic/gin"`, prepare: "go work init .; go work edit -go=1.25.0",
-			routes: `gin.SetMode("release"); router := gin.New(); router.POST("/v1/namespaces", gin.WrapF(count))`, handler: "router; _ = handler",
+			routes: `gin.SetMode("release"); engine := gin.New(); engine.POST("/v1/namespaces", gin.WrapF(count))`, handler: "engine; _ = handler",
 		},
 		"Fiber and another SQLite driver": {
 			modules: "github.com/gofiber/fiber/v2@v2.52.9 github.com/glebarez/go-sqlite@v1.22.0",
@@ -113,6 +113,9 @@ func TestAdoption(t *testing.T) {
 				t.Errorf("the module has the packages %s", packages)
 			}
 			lines := strings.Replace(printed[2], ".API{", ".API{"+test.function, 1)
+			if strings.Contains(lines, "server := ") { // Gin and Fiber get an http.Server
+				source = strings.NewReplacer(`"net/http"`, "", "http.Serve(listener, handler)", "server.Serve(listener)").Replace(source)
+			}
 			write(strings.NewReplacer("// IMPORTS", printed[1], "// LINES", lines).Replace(source))
 			run(t, dir, "go build -ldflags=-s -o server .")
 			url, _ := testproc.Serve(t, shell(t, dir, "exec ./server"))

@@ -18,7 +18,7 @@ func init() { gin.SetMode(gin.TestMode) }
 
 func onGin(b *backend, guard *runtime.Guard) *http.Server {
 	engine := newGin(b)
-	engine.UseRawPath = true // only for names that contain "/"
+	engine.UseRawPath = true // match on the encoded path, as the guard does
 	server := &http.Server{Handler: runtime.Protect(engine, guard)}
 	return server
 }

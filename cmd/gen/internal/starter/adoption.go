@@ -83,6 +83,9 @@ func (a *adoption) libraryImports() []string {
 	if a.Fiber() != "" {
 		imports = append(imports, "github.com/gofiber/fiber/"+a.Fiber()+"/middleware/adaptor")
 	}
+	if a.Fiber() != "" || a.Router == "gin" {
+		imports = append(imports, "net/http")
+	}
 	return slices.Sorted(slices.Values(append(imports, onceberg+"/runtime")))
 }
 

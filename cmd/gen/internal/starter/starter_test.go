@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/onceberg/onceberg/internal/testkit/manual"
 	"github.com/onceberg/onceberg/spec"
 )
 
@@ -33,6 +34,11 @@ func TestPlan(t *testing.T) {
 	t.Parallel()
 	const next = "next steps"
 	type files = map[string]string
+	page := manual.Read(t, "../../../..", "docs/library/existing-server.md")
+	documented := func(router string) string {
+		block := manual.CodeBlock.FindStringSubmatch(manual.Between(t, page, "\n### "+router+"\n", "\n#"))
+		return strings.ReplaceAll(block[2], "\n", "\n\t")
+	}
 	for name, test := range map[string]struct {
 		files     files
 		dir, spec string
@@ -89,6 +95,14 @@ func TestPlan(t *testing.T) {
 		"existing server on Fiber": {
 			files: files{"go.mod": goMod, "app.go": "package main\nimport \"github.com/gofiber/fiber/v3\""},
 			want:  files{next: "fiber/v3/middleware/adaptor"},
+		},
+		"existing server on Fiber gets the manual's code": {
+			files: files{"go.mod": goMod, "app.go": "package main\nimport \"github.com/gofiber/fiber/v2\""},
+			want:  files{next: documented("Fiber")},
+		},
+		"existing server on Gin gets the manual's code": {
+			files: files{"go.mod": goMod, "app.go": "package main\nimport \"github.com/gin-gonic/gin\""},
+			want:  files{next: documented("Gin")},
 		},
 		"existing server that imports the generated package": {
 			files: files{"go.mod": goMod, "app.go": "package main\nimport \"acme/lake/catalog\""},
