@@ -1,15 +1,15 @@
-# Configuration of the generator for the package generated. All settings: go run ./cmd/gen --help
+# Generator settings for package generated. "go run ./cmd/gen --help" lists every setting.
 spec: spec/rest-catalog-open-api.yaml
 out: generated
 package: generated
 
-# Programs use the Go types of this version.
+# Existing programs depend on the version 1 types.
 models: 1
 
-# Clients send a key with createView, although the spec does not declare it.
+# Clients send an Idempotency-Key with createView, even though the spec doesn't declare one.
 also: [createView]
 
-# The catalog parses these itself, so they are raw JSON.
+# The catalog server parses these schemas itself, so they stay raw JSON.
 raw:
   - CommitTableRequest
   - CommitTransactionRequest
@@ -21,7 +21,7 @@ raw:
   - ViewMetadata
   - ViewVersion
 
-# Iceberg's Java client omits this property when it is empty, although the spec requires it.
+# The spec requires this property, but Iceberg's Java client omits it when it's empty.
 optional: [CreateViewRequest.properties]
 
 doc-comments: summaries

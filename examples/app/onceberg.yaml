@@ -1,5 +1,5 @@
-# These are the settings that "gen init --generate" writes. examples/catalog/onceberg.yaml explains them.
-# The two examples share one generated package, which "make check" compares with both files.
+# These are the settings that "gen init --generate" writes; see examples/catalog/onceberg.yaml for
+# explanations. Both examples share a generated package, which "make check" checks against each file.
 spec: ../../spec/rest-catalog-open-api.yaml
 out: ../internal/catalog
 package: catalog

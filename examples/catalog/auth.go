@@ -7,12 +7,12 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// users maps bearer tokens to the names of their users. While it is empty, the server accepts
-// all requests, and all clients are the same user.
+// users maps bearer tokens to user names. If it is empty, the server accepts every request and
+// treats all clients as the same user.
 var users = map[string]string{}
 
-// authenticate stores the user of each request as its principal. An idempotency key belongs to the
-// principal that used it first.
+// authenticate rejects unknown tokens and sets the user as the request's principal. An idempotency
+// key belongs to the first principal that uses it.
 func authenticate(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		token := strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")

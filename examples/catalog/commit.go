@@ -22,7 +22,7 @@ func (s *server) updateTable(ctx context.Context, in catalog.UpdateTableInput) (
 	return &catalog.CommitTableResponse{Metadata: table.JSON(), MetadataLocation: table.FileLocation()}, nil
 }
 
-// commitTransaction changes all tables or none, because an error rolls back the request's rows.
+// commitTransaction updates several tables atomically: any error rolls back the whole request.
 func (s *server) commitTransaction(ctx context.Context, in catalog.CommitTransactionInput) error {
 	changes := in.Body.TableChanges
 	lacksIdentifier := func(c catalog.CommitTableRequest) bool { return c.Identifier == nil }
@@ -79,7 +79,8 @@ func (s *server) commit(ctx context.Context, tx *metadata.Transaction, e entry, 
 	return next, nil
 }
 
-// lockTable returns the current version of a table. With mayCreate, it returns nil for a free name.
+// lockTable locks a table and returns its current metadata. If mayCreate is set and the table
+// doesn't exist, it reserves the name and returns nil.
 func (s *server) lockTable(ctx context.Context, e entry, mayCreate bool) (*metadata.Table, error) {
 	if mayCreate {
 		if err := s.reserveName(ctx, e, true); err != nil {

@@ -33,7 +33,8 @@ type namespaceRow struct {
 	Properties map[string]string
 }
 
-// openDatabase opens a database and creates its tables. An empty DSN means SQLite, stored in file.
+// openDatabase opens the database and creates any missing tables. An empty DSN selects a SQLite
+// database in file.
 func openDatabase(ctx context.Context, file, dsn string) (*bun.DB, error) {
 	if dsn == "" {
 		dsn = "sqlite:" + (&url.URL{Path: file}).EscapedPath() + "?_pragma=foreign_keys(1)"
@@ -107,8 +108,8 @@ func (s *server) exec(ctx context.Context, statement string, args ...any) error 
 	return timeoutAs503(ctx, err)
 }
 
-// timeoutAs503 converts the error of a statement whose request timed out, for example while queued
-// behind large registrations. The guard rolls the request back, so the client can retry.
+// timeoutAs503 turns a statement's error into a 503 if the request has timed out, for example while
+// queued behind large registrations. The guard rolls the request back, so the client can retry.
 func timeoutAs503(ctx context.Context, err error) error {
 	if err == nil || ctx.Err() == nil {
 		return err
@@ -122,8 +123,8 @@ func timeoutAs503(ctx context.Context, err error) error {
 	}
 }
 
-// selectLocked begins a query. In a transaction, the query locks its rows until the request ends.
-// Lock a namespace before its tables, to avoid deadlocks.
+// selectLocked builds a SELECT that, in a transaction, locks its rows until the request ends. To
+// avoid deadlocks, lock a namespace before its tables.
 func (s *server) selectLocked(ctx context.Context) *bun.SelectQuery {
 	tx, err := sqlstore.Tx(ctx)
 	query := s.conn(ctx).NewSelect().Err(err)
@@ -154,7 +155,7 @@ func isNotFound(err error) bool {
 	return ok && e.Status == http.StatusNotFound
 }
 
-// checkName returns an error for a name that paths or the database cannot contain.
+// checkName rejects a name that can't appear in a URL path or be stored in the database.
 func checkName(name string) error {
 	breaksPath := name == "" || name == "." || name == ".."
 	breaksDatabase := len(name) > maxNameBytes || strings.Contains(name, "\x00") || !utf8.ValidString(name)
@@ -164,9 +165,9 @@ func checkName(name string) error {
 	return nil
 }
 
-// joined returns a namespace's name in the database. URL paths may use a different separator if
-// GetConfig advertises one.
+// joined returns the name under which a namespace is stored. URL paths may use a different
+// separator if GetConfig advertises one.
 func joined(levels []string) string { return strings.Join(levels, separator) }
 
-// withDots returns the name of a namespace as users write it.
+// withDots formats a stored namespace name for display, such as "sales.eu".
 func withDots(namespace string) string { return strings.ReplaceAll(namespace, separator, ".") }

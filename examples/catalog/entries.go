@@ -15,7 +15,8 @@ import (
 	"github.com/onceberg/onceberg/examples/internal/catalog"
 )
 
-// kind distinguishes tables from views. Clients recognize errors by these words.
+// kind distinguishes tables from views. Its values appear in error types and messages that clients
+// match on.
 type kind string
 
 const (
@@ -69,8 +70,8 @@ func (s *server) lockName(ctx context.Context, e entry) (kind, error) {
 	return "", checkName(e.name)
 }
 
-// reserveName locks a name, and returns a 409 if it is taken. With mayExist, it accepts an existing
-// entry of the same kind.
+// reserveName locks a name and returns a 409 if it is taken. If mayExist is set, an existing entry
+// of the same kind is not an error.
 func (s *server) reserveName(ctx context.Context, e entry, mayExist bool) error {
 	existing, err := s.lockName(ctx, e)
 	if err != nil {
@@ -89,7 +90,7 @@ func (s *server) reserveName(ctx context.Context, e entry, mayExist bool) error 
 	}
 }
 
-// save writes a metadata file and calls setFile.
+// save writes a metadata file and makes it the entry's current one.
 func (s *server) save(ctx context.Context, e entry, file *metadata.File) error {
 	if err := s.files.Write(ctx, file); err != nil {
 		return err
@@ -97,8 +98,8 @@ func (s *server) save(ctx context.Context, e entry, file *metadata.File) error {
 	return s.setFile(ctx, e, file)
 }
 
-// setFile sets the current metadata file. The request must have locked the entry or reserved its
-// name.
+// setFile points an entry at a metadata file, creating its row if necessary. The caller must have
+// locked the entry or reserved its name.
 func (s *server) setFile(ctx context.Context, e entry, file *metadata.File) error {
 	return s.exec(ctx, `INSERT INTO ? (namespace, name, metadata_location) VALUES (?, ?, ?)
 		ON CONFLICT (namespace, name) DO UPDATE SET metadata_location = excluded.metadata_location`,

@@ -1,5 +1,5 @@
-// Command catalog-server is an Iceberg REST catalog with namespaces, tables and views. It stores
-// them in SQLite or PostgreSQL, and keeps metadata files in a directory.
+// Command catalog-server is an Iceberg REST catalog. It tracks namespaces, tables and views in
+// SQLite or PostgreSQL, and stores their metadata files in a local directory.
 package main
 
 //go:generate go tool gen

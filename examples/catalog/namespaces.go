@@ -24,7 +24,7 @@ func (s *server) createNamespace(ctx context.Context, in catalog.CreateNamespace
 	return &catalog.CreateNamespaceResponse{Namespace: in.Body.Namespace, Properties: row.Properties}, err
 }
 
-// newNamespace returns the row for a request, or a 400. It locks the parent.
+// newNamespace validates a request, locks the parent namespace, and returns the row to insert.
 func (s *server) newNamespace(ctx context.Context, request catalog.CreateNamespaceRequest) (*namespaceRow, error) {
 	levels := request.Namespace
 	row := &namespaceRow{Name: joined(levels), Properties: map[string]string{}}
@@ -40,7 +40,7 @@ func (s *server) newNamespace(ctx context.Context, request catalog.CreateNamespa
 
 	if parent := joined(levels[:len(levels)-1]); parent != "" {
 		_, err := s.findNamespace(ctx, parent)
-		if isNotFound(err) { // the spec has no 404 for this operation
+		if isNotFound(err) { // the spec doesn't declare a 404 for this operation
 			return nil, runtime.Errorf(http.StatusBadRequest, "", "Parent namespace does not exist: %s", withDots(parent))
 		}
 		if err != nil {
@@ -78,7 +78,7 @@ func (s *server) listNamespaces(ctx context.Context, in catalog.ListNamespacesIn
 	return &catalog.ListNamespacesResponse{Namespaces: namespaces, NextPageToken: next}, nil
 }
 
-// childNamespaces returns the namespaces directly below a parent. An empty parent is the top level.
+// childNamespaces returns parent's direct children, or the top-level namespaces if parent is empty.
 func (s *server) childNamespaces(ctx context.Context, parent string) (names []string, err error) {
 	prefix := ""
 	if parent != "" {
@@ -155,7 +155,7 @@ func (s *server) updateProperties(
 
 func (row *namespaceRow) setProperties(properties map[string]string) error {
 	for name, value := range properties {
-		if strings.Contains(name+value, "\x00") { // PostgreSQL cannot store it
+		if strings.Contains(name+value, "\x00") { // PostgreSQL can't store NUL
 			return runtime.Errorf(http.StatusBadRequest, "", "Property %q contains the character NUL", name)
 		}
 		row.Properties[name] = value

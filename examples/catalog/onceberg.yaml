@@ -1,28 +1,29 @@
-# Configuration of the generator. "go tool gen" writes the code again.
-# All settings: go tool gen --help
+# Settings for onceberg's code generator. After changing them, run "go generate ./...".
+# "go tool gen --help" lists every setting.
 spec: ../../spec/rest-catalog-open-api.yaml
 out: ../internal/catalog
 package: catalog
 router: echo
 
-# Models have Go's usual names and types, and keep members that the spec does not know.
+# Version 2 models use idiomatic Go names and types, and preserve unknown JSON properties.
 models: 2
 
-# Stored metadata can have megabytes. It passes through as JSON text.
+# Metadata can run to several megabytes, so pass it through as raw JSON instead of decoding it.
 raw: [TableMetadata, ViewMetadata]
 
-# Requests that violate an enum, a pattern or a range of the spec get a 400.
+# Reject requests that violate the spec's enums, patterns or limits with 400.
 validate: true
 
-# Clients send a key with createView, although the spec does not declare it.
+# Clients send an Idempotency-Key with createView, even though the spec doesn't declare one.
 also: [createView]
 
-# Iceberg's Java client omits this property when it is empty, although the spec requires it.
+# The spec requires this property, but Iceberg's Java client omits it when it's empty.
 optional: [CreateViewRequest.properties]
 
-# If gen warns that an operation has no rule, add its line below, with an indent of two spaces.
+# If gen warns that an operation has no rule, add the suggested line here, indented by two spaces.
 rules:
 
-# This copy of the spec has no descriptions. With Apache's own file, remove these two settings.
+# The bundled spec has no descriptions, so doc comments come from a file of summaries. Remove these
+# two settings if you switch to Apache's original spec.
 doc-comments: summaries
 summaries: ../../spec/summaries.yaml

@@ -13,8 +13,8 @@ import (
 	"github.com/onceberg/onceberg/examples/internal/catalog"
 )
 
-// TestLostResponse checks that a retry gets the response of the first attempt. If the handler ran
-// again, the client would get 409, because the namespace exists.
+// TestLostResponse checks that a retry gets the first attempt's response. If the handler ran again,
+// it would return 409 because the namespace already exists.
 func TestLostResponse(t *testing.T) {
 	response := postWithLostResponse(t, newTestServer(t, ""), "/v1/namespaces", `{"namespace": ["sales"]}`)
 	defer response.Body.Close()
@@ -41,7 +41,7 @@ func postWithLostResponse(t *testing.T, s *server, path, body string) *http.Resp
 	}
 	t.Cleanup(func() { proxy.Close() })
 
-	// The transport adds a key and retries, as an engine does.
+	// Like a query engine, the transport adds an idempotency key and retries.
 	transport, err := client.NewTransport(client.Options{Operations: catalog.Operations})
 	if err != nil {
 		t.Fatal(err)

@@ -8,7 +8,7 @@ import (
 	"github.com/onceberg/onceberg/examples/internal/catalog"
 )
 
-// handler returns the handler for all requests.
+// handler returns the catalog's routes, behind authentication.
 func (s *server) handler() http.Handler {
 	e := echo.New()
 	e.Use(echo.WrapMiddleware(authenticate))

@@ -16,9 +16,8 @@ import (
 )
 
 type server struct {
-	// conn returns the transaction for a request that changes the catalog, and the pool for other
-	// requests. Pass the handler's context. The guard commits the transaction if the handler
-	// succeeds.
+	// conn takes a handler's context and returns the request's transaction, or the pool if the
+	// request doesn't modify the catalog. The guard commits the transaction if the handler succeeds.
 	//
 	// The server deliberately has no field for the pool: a statement on it would survive a
 	// rollback, or block on its own request's locks.
@@ -38,7 +37,7 @@ type server struct {
 }
 
 // openServer opens a catalog's warehouse and database, creating them if necessary. Clients may
-// choose locations in any of the folders. The first holds new tables and the SQLite database.
+// use locations in any of the given directories; the first holds new tables and the SQLite database.
 func openServer(ctx context.Context, dsn string, folders ...string) (s *server, err error) {
 	s = &server{}
 	file := filepath.Join(folders[0], sqliteFile)
@@ -51,8 +50,8 @@ func openServer(ctx context.Context, dsn string, folders ...string) (s *server, 
 		return nil, err
 	}
 
-	// The handlers need transactional mode: each change of the catalog runs in a transaction, which
-	// also stores the response for retries.
+	// The handlers rely on transactional mode, in which each mutation runs in a transaction that
+	// also stores its response for retries.
 	config := runtime.Config{Mode: runtime.ModeTransactional}
 	guard, closeGuard, err := sqlguard.New(ctx, db, config)
 	if err != nil {
@@ -89,8 +88,8 @@ func openServer(ctx context.Context, dsn string, folders ...string) (s *server, 
 // Close waits for running requests and closes the database.
 func (s *server) Close() error { return s.closeDB() }
 
-// api returns the operations that this server supports. GET /v1/config lists them.
-// The server responds to all other operations with 501.
+// api returns the supported operations, which GET /v1/config advertises. Any other operation
+// returns 501.
 func (s *server) api() catalog.API {
 	return catalog.API{
 		CreateNamespace:       s.createNamespace,

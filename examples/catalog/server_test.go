@@ -26,7 +26,7 @@ func newTestServer(t *testing.T, dsn string) *server {
 	return s
 }
 
-// testToken returns the token with which the tests send their requests.
+// testToken returns the bearer token that the tests use.
 func testToken() string {
 	for token := range users { // any user
 		return token
@@ -34,8 +34,8 @@ func testToken() string {
 	return ""
 }
 
-// TestConformance tests all operations that the server advertises. It uses SQLite, or the database
-// in CATALOG_TEST_DSN.
+// TestConformance runs the conformance suites on every operation that the server advertises. It
+// uses SQLite unless CATALOG_TEST_DSN is set.
 func TestConformance(t *testing.T) {
 	listener := httptest.NewServer(newTestServer(t, os.Getenv("CATALOG_TEST_DSN")).handler())
 	defer listener.Close()
@@ -50,8 +50,8 @@ func TestConformance(t *testing.T) {
 	})
 }
 
-// repeatedCase matches the cases that are variations of others: in another format version, with
-// different fields, or in a random order.
+// repeatedCase matches the cases that repeat another one with a different format version, different
+// fields, or a random order.
 var repeatedCase = regexp.MustCompile(`^(v\d|omit|values|sequence)-`)
 
 // catalogCases returns the names of the cases to run. With -short, it keeps only one variation of
@@ -69,7 +69,7 @@ func catalogCases() []string {
 	return names
 }
 
-// TestStagedTable calls handlers without HTTP.
+// TestStagedTable shows how to test handlers by calling them directly, without HTTP.
 func TestStagedTable(t *testing.T) {
 	s := newTestServer(t, "")
 	ctx := t.Context()
@@ -86,7 +86,7 @@ func TestStagedTable(t *testing.T) {
 	}
 }
 
-// TestTimeout checks that a client may retry a request that has run out of time.
+// TestTimeout checks that a request that times out gets a 503, which clients can retry.
 func TestTimeout(t *testing.T) {
 	s := newTestServer(t, "")
 	ctx, cancel := context.WithTimeout(t.Context(), 0)

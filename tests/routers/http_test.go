@@ -19,7 +19,7 @@ func onServeMux(b *backend, guard *runtime.Guard) *http.Server {
 func withReadmeLines(b *backend, guard *runtime.Guard) *http.Server {
 	router, authenticate := newRoutes(b), b.authenticate
 	handler := runtime.Middleware(guard, runtime.IcebergOperations())(router)
-	handler = authenticate(handler) // and your other middlewares
+	handler = authenticate(handler) // and your other middleware
 	handler = runtime.Protect(handler, guard)
 	return &http.Server{Handler: handler}
 }

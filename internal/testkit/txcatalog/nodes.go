@@ -85,7 +85,7 @@ func (c *Catalog) onServeMux(guard *runtime.Guard, position Position) http.Handl
 	}
 	handler := transaction(router) // without a transaction middleware: http.Handler(router)
 	handler = runtime.Middleware(guard, runtime.IcebergOperations())(handler)
-	handler = authenticate(handler) // and your other middlewares
+	handler = authenticate(handler) // and your other middleware
 	handler = runtime.Protect(handler, guard)
 	return handler
 }
