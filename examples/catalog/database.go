@@ -49,7 +49,7 @@ func openDatabase(ctx context.Context, file, dsn string) (*bun.DB, error) {
 	}
 	if err := migrate(ctx, db); err != nil {
 		db.Close()
-		return nil, fmt.Errorf("create the tables of the database: %w", err)
+		return nil, fmt.Errorf("create the database tables: %w", err)
 	}
 	return db, nil
 }
@@ -85,7 +85,7 @@ func migrate(ctx context.Context, db *bun.DB) error {
 			return createTables(ctx, tx)
 		})
 	default:
-		return errors.New("-dsn must be a database of PostgreSQL or SQLite")
+		return errors.New("-dsn must refer to a PostgreSQL or SQLite database")
 	}
 }
 

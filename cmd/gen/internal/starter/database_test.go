@@ -74,7 +74,7 @@ func TestLinesFitDatabase(t *testing.T) {
 				t.Errorf("the advice on names is only for MySQL: %s", printed)
 			}
 			isTransactional := strings.Contains(string(printed), "ModeTransactional")
-			if isTransactional != strings.Contains(string(printed), "commits after your function has returned") {
+			if isTransactional != strings.Contains(string(printed), "commits after your handler returns") {
 				t.Errorf("the lines must say what changes exactly if they select transactional mode: %s", printed)
 			}
 			if strings.Contains(string(printed), "RunInTx") == test.isPlain {

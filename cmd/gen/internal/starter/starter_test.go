@@ -57,6 +57,10 @@ func TestPlan(t *testing.T) {
 			files:    files{"catalog/generate.go": generateFileStart + "package catalog\n//go:generate go tool gen"},
 			generate: true, want: files{"onceberg.yaml": "out: catalog\n", "catalog/generate.go": "", "catalog/onceberg_generate.go": ""},
 		},
+		"generate.go from an earlier release": {
+			files:    files{"catalog/generate.go": "// The command \"gen init\" has added this file.\r\npackage catalog\n//go:generate go tool gen"},
+			generate: true, want: files{"onceberg.yaml": "out: catalog\n", "catalog/generate.go": "", "catalog/onceberg_generate.go": ""},
+		},
 		"generated package beside the team's generate.go": {
 			files:    files{"go.mod": goMod, "onceberg.yaml": "spec: s.yaml\nout: .\npackage: lake", "generate.go": "package lake\n//go:generate stringer"},
 			generate: true, want: files{"generate.go": "", "onceberg_generate.go": "package lake\n\n//go:generate go tool gen --config onceberg.yaml\n"},

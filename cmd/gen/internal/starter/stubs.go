@@ -18,8 +18,12 @@ import (
 // directory has no application package to put it in.
 const generateFile = "generate.go"
 
-// generateFileStart marks that file, so that a later run doesn't mistake it for application code.
-const generateFileStart = "// The command \"gen init\" has added this file.\n"
+// The first line of that file marks it, so that a later run doesn't mistake it for application code.
+const (
+	generateFileStart = "// Created by \"gen init\" so that \"go generate\" regenerates this package.\n"
+	// legacyGenerateFileStart is the line that releases up to 0.10 wrote.
+	legacyGenerateFileStart = "// The command \"gen init\" has added this file.\n"
+)
 
 // generateDirective matches a go:generate directive that runs gen.
 var generateDirective = regexp.MustCompile(`(?m)^//go:generate (gen|go tool gen|.*/cmd/gen)([@\s]|$)`)
