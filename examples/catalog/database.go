@@ -33,7 +33,8 @@ type namespaceRow struct {
 	Properties map[string]string
 }
 
-// openDatabase opens a database and creates its tables. An empty DSN means SQLite, stored in file.
+// openDatabase opens the database and creates any missing tables. An empty DSN selects a SQLite
+// database in file.
 func openDatabase(ctx context.Context, file, dsn string) (*bun.DB, error) {
 	if dsn == "" {
 		dsn = "sqlite:" + (&url.URL{Path: file}).EscapedPath() + "?_pragma=foreign_keys(1)"
@@ -42,11 +43,34 @@ func openDatabase(ctx context.Context, file, dsn string) (*bun.DB, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := checkIsolation(ctx, db); err != nil {
+		db.Close()
+		return nil, err
+	}
 	if err := migrate(ctx, db); err != nil {
 		db.Close()
-		return nil, fmt.Errorf("create the tables of the database: %w", err)
+		return nil, fmt.Errorf("create the database tables: %w", err)
 	}
 	return db, nil
+}
+
+// checkIsolation rejects PostgreSQL's repeatable read level. At that level, a request that waited
+// for a namespace lock still checks names against its old snapshot, so a table and a view could get
+// the same name, or a namespace could lose its parent.
+func checkIsolation(ctx context.Context, db *bun.DB) error {
+	if db.Dialect().Name() != dialect.PG {
+		return nil
+	}
+	var level string
+	if err := db.QueryRowContext(ctx, "SHOW transaction_isolation").Scan(&level); err != nil {
+		return fmt.Errorf("read the isolation level: %w", err)
+	}
+	if level == "repeatable read" {
+		return errors.New("PostgreSQL's repeatable read isolation level is not supported; " +
+			"set default_transaction_isolation=read%20committed in the connection URL, or connect as the server's user and run: " +
+			"ALTER ROLE CURRENT_USER SET default_transaction_isolation = 'read committed'")
+	}
+	return nil
 }
 
 func migrate(ctx context.Context, db *bun.DB) error {
@@ -61,7 +85,7 @@ func migrate(ctx context.Context, db *bun.DB) error {
 			return createTables(ctx, tx)
 		})
 	default:
-		return errors.New("-dsn must be a database of PostgreSQL or SQLite")
+		return errors.New("-dsn must refer to a PostgreSQL or SQLite database")
 	}
 }
 
@@ -84,8 +108,8 @@ func (s *server) exec(ctx context.Context, statement string, args ...any) error 
 	return timeoutAs503(ctx, err)
 }
 
-// timeoutAs503 converts the error of a statement whose request timed out, for example while queued
-// behind large registrations. The guard rolls the request back, so the client can retry.
+// timeoutAs503 turns a statement's error into a 503 if the request has timed out, for example while
+// queued behind large registrations. The guard rolls the request back, so the client can retry.
 func timeoutAs503(ctx context.Context, err error) error {
 	if err == nil || ctx.Err() == nil {
 		return err
@@ -99,8 +123,8 @@ func timeoutAs503(ctx context.Context, err error) error {
 	}
 }
 
-// selectLocked begins a query. In a transaction, the query locks its rows until the request ends.
-// Lock a namespace before its tables, to avoid deadlocks.
+// selectLocked builds a SELECT that, in a transaction, locks its rows until the request ends. To
+// avoid deadlocks, lock a namespace before its tables.
 func (s *server) selectLocked(ctx context.Context) *bun.SelectQuery {
 	tx, err := sqlstore.Tx(ctx)
 	query := s.conn(ctx).NewSelect().Err(err)
@@ -131,7 +155,7 @@ func isNotFound(err error) bool {
 	return ok && e.Status == http.StatusNotFound
 }
 
-// checkName returns an error for a name that paths or the database cannot contain.
+// checkName rejects a name that can't appear in a URL path or be stored in the database.
 func checkName(name string) error {
 	breaksPath := name == "" || name == "." || name == ".."
 	breaksDatabase := len(name) > maxNameBytes || strings.Contains(name, "\x00") || !utf8.ValidString(name)
@@ -141,9 +165,9 @@ func checkName(name string) error {
 	return nil
 }
 
-// joined returns a namespace's name in the database. URL paths may use a different separator if
-// GetConfig advertises one.
+// joined returns the name under which a namespace is stored. URL paths may use a different
+// separator if GetConfig advertises one.
 func joined(levels []string) string { return strings.Join(levels, separator) }
 
-// withDots returns the name of a namespace as users write it.
+// withDots formats a stored namespace name for display, such as "sales.eu".
 func withDots(namespace string) string { return strings.ReplaceAll(namespace, separator, ".") }
