@@ -14,7 +14,7 @@ import (
 //
 //	handler := transaction(router) // without a transaction middleware: http.Handler(router)
 //	handler = runtime.Middleware(guard, runtime.IcebergOperations())(handler)
-//	handler = authenticate(handler) // and your other middlewares
+//	handler = authenticate(handler) // and your other middleware
 //	handler = runtime.Protect(handler, guard)
 //
 // Middleware applies each keyed request once and advertises key support in GET /v1/config;
