@@ -290,7 +290,8 @@ func (api *API) handlePlanTableScan(w http.ResponseWriter, r *http.Request) erro
 	return codec.Respond(w, r, OperationPlanTableScan, result)
 }
 
-// handleFetchPlanningResult serves GET /v1/{prefix}/namespaces/{namespace}/tables/{table}/plan/{plan-id}.
+// handleFetchPlanningResult serves
+// GET /v1/{prefix}/namespaces/{namespace}/tables/{table}/plan/{plan-id}.
 func (api *API) handleFetchPlanningResult(w http.ResponseWriter, r *http.Request) error {
 	if api.FetchPlanningResult == nil {
 		return runtime.NotImplemented(OperationFetchPlanningResult)
@@ -314,7 +315,8 @@ func (api *API) handleFetchPlanningResult(w http.ResponseWriter, r *http.Request
 	return codec.Respond(w, r, OperationFetchPlanningResult, result)
 }
 
-// handleCancelPlanning serves DELETE /v1/{prefix}/namespaces/{namespace}/tables/{table}/plan/{plan-id}.
+// handleCancelPlanning serves
+// DELETE /v1/{prefix}/namespaces/{namespace}/tables/{table}/plan/{plan-id}.
 func (api *API) handleCancelPlanning(w http.ResponseWriter, r *http.Request) error {
 	if api.CancelPlanning == nil {
 		return runtime.NotImplemented(OperationCancelPlanning)

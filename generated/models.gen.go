@@ -10,22 +10,22 @@ import (
 	"github.com/onceberg/onceberg/runtime/codec"
 )
 
-// Defines values for ApplyType.
+// Possible values of ApplyType.
 const (
 	ApplyTypeApply ApplyType = "apply"
 )
 
-// Defines values for DataFileContent.
+// Possible values of DataFileContent.
 const (
 	DataFileContentData DataFileContent = "data"
 )
 
-// Defines values for EqualityDeleteFileContent.
+// Possible values of EqualityDeleteFileContent.
 const (
 	EqualityDeleteFileContentEqualityDeletes EqualityDeleteFileContent = "equality-deletes"
 )
 
-// Defines values for FileFormat.
+// Possible values of FileFormat.
 const (
 	FileFormatAvro    FileFormat = "avro"
 	FileFormatOrc     FileFormat = "orc"
@@ -33,76 +33,76 @@ const (
 	FileFormatPuffin  FileFormat = "puffin"
 )
 
-// Defines values for FunctionDefinitionFunctionType.
+// Possible values of FunctionDefinitionFunctionType.
 const (
 	FunctionDefinitionFunctionTypeUdf  FunctionDefinitionFunctionType = "udf"
 	FunctionDefinitionFunctionTypeUdtf FunctionDefinitionFunctionType = "udtf"
 )
 
-// Defines values for FunctionDefinitionVersionOnNullInput.
+// Possible values of FunctionDefinitionVersionOnNullInput.
 const (
 	FunctionDefinitionVersionOnNullInputCall       FunctionDefinitionVersionOnNullInput = "call"
 	FunctionDefinitionVersionOnNullInputReturnNull FunctionDefinitionVersionOnNullInput = "return-null"
 )
 
-// Defines values for FunctionListTypeType.
+// Possible values of FunctionListTypeType.
 const (
 	FunctionListTypeTypeList FunctionListTypeType = "list"
 )
 
-// Defines values for FunctionMapTypeType.
+// Possible values of FunctionMapTypeType.
 const (
 	FunctionMapTypeTypeMap FunctionMapTypeType = "map"
 )
 
-// Defines values for FunctionSQLRepresentationType.
+// Possible values of FunctionSQLRepresentationType.
 const (
 	FunctionSQLRepresentationTypeSql FunctionSQLRepresentationType = "sql"
 )
 
-// Defines values for FunctionStructTypeType.
+// Possible values of FunctionStructTypeType.
 const (
 	FunctionStructTypeTypeStruct FunctionStructTypeType = "struct"
 )
 
-// Defines values for IdReferenceType.
+// Possible values of IdReferenceType.
 const (
 	IdReferenceTypeReference IdReferenceType = "reference"
 )
 
-// Defines values for Literal1Type.
+// Possible values of Literal1Type.
 const (
 	Literal1TypeLiteral Literal1Type = "literal"
 )
 
-// Defines values for Literals1Type.
+// Possible values of Literals1Type.
 const (
 	Literals1TypeLiterals Literals1Type = "literals"
 )
 
-// Defines values for NamedReferenceType.
+// Possible values of NamedReferenceType.
 const (
 	NamedReferenceTypeReference NamedReferenceType = "reference"
 )
 
-// Defines values for OAuthClientCredentialsRequestGrantType.
+// Possible values of OAuthClientCredentialsRequestGrantType.
 const (
 	OAuthClientCredentialsRequestGrantTypeClientCredentials OAuthClientCredentialsRequestGrantType = "client_credentials"
 )
 
-// Defines values for OAuthTokenExchangeRequestGrantType.
+// Possible values of OAuthTokenExchangeRequestGrantType.
 const (
 	OAuthTokenExchangeRequestGrantTypeUrnIetfParamsOauthGrantTypeTokenExchange OAuthTokenExchangeRequestGrantType = "urn:ietf:params:oauth:grant-type:token-exchange"
 )
 
-// Defines values for OAuthTokenResponseTokenType.
+// Possible values of OAuthTokenResponseTokenType.
 const (
 	OAuthTokenResponseTokenTypeBearer OAuthTokenResponseTokenType = "bearer"
 	OAuthTokenResponseTokenTypeMac    OAuthTokenResponseTokenType = "mac"
 	OAuthTokenResponseTokenTypeNA     OAuthTokenResponseTokenType = "N_A"
 )
 
-// Defines values for PlanStatus.
+// Possible values of PlanStatus.
 const (
 	PlanStatusCancelled PlanStatus = "cancelled"
 	PlanStatusCompleted PlanStatus = "completed"
@@ -110,12 +110,12 @@ const (
 	PlanStatusSubmitted PlanStatus = "submitted"
 )
 
-// Defines values for PositionDeleteFileContent.
+// Possible values of PositionDeleteFileContent.
 const (
 	PositionDeleteFileContentPositionDeletes PositionDeleteFileContent = "position-deletes"
 )
 
-// Defines values for RemoteSignRequestMethod.
+// Possible values of RemoteSignRequestMethod.
 const (
 	RemoteSignRequestMethodDELETE  RemoteSignRequestMethod = "DELETE"
 	RemoteSignRequestMethodGET     RemoteSignRequestMethod = "GET"
@@ -126,7 +126,7 @@ const (
 	RemoteSignRequestMethodPUT     RemoteSignRequestMethod = "PUT"
 )
 
-// Defines values for TokenType.
+// Possible values of TokenType.
 const (
 	TokenTypeUrnIetfParamsOauthTokenTypeAccessToken  TokenType = "urn:ietf:params:oauth:token-type:access_token"
 	TokenTypeUrnIetfParamsOauthTokenTypeIdToken      TokenType = "urn:ietf:params:oauth:token-type:id_token"
@@ -136,7 +136,7 @@ const (
 	TokenTypeUrnIetfParamsOauthTokenTypeSaml2        TokenType = "urn:ietf:params:oauth:token-type:saml2"
 )
 
-// Defines values for TransformTermType.
+// Possible values of TransformTermType.
 const (
 	TransformTermTypeTransform TransformTermType = "transform"
 )
@@ -261,7 +261,7 @@ type CreateNamespaceRequest struct {
 	Properties *map[string]string `json:"properties,omitempty"`
 }
 
-// GetProperties returns Properties, or the default {} if it is absent.
+// GetProperties returns Properties, or its default of {} if it is nil.
 func (t CreateNamespaceRequest) GetProperties() map[string]string {
 	if t.Properties == nil {
 		return codec.Default[map[string]string](`{}`)
@@ -278,7 +278,7 @@ type CreateNamespaceResponse struct {
 	Properties *map[string]string `json:"properties,omitempty"`
 }
 
-// GetProperties returns Properties, or the default {} if it is absent.
+// GetProperties returns Properties, or its default of {} if it is nil.
 func (t CreateNamespaceResponse) GetProperties() map[string]string {
 	if t.Properties == nil {
 		return codec.Default[map[string]string](`{}`)
@@ -450,7 +450,7 @@ type FunctionDefinition struct {
 	Versions       []FunctionDefinitionVersion `json:"versions"`
 }
 
-// GetReturnNullable returns ReturnNullable, or the default true if it is absent.
+// GetReturnNullable returns ReturnNullable, or its default of true if it is nil.
 func (t FunctionDefinition) GetReturnNullable() bool {
 	if t.ReturnNullable == nil {
 		return true
@@ -476,7 +476,7 @@ type FunctionDefinitionVersion struct {
 	VersionId       int64                                 `json:"version-id"`
 }
 
-// GetDeterministic returns Deterministic, or the default false if it is absent.
+// GetDeterministic returns Deterministic, or its default of false if it is nil.
 func (t FunctionDefinitionVersion) GetDeterministic() bool {
 	if t.Deterministic == nil {
 		return false
@@ -484,7 +484,7 @@ func (t FunctionDefinitionVersion) GetDeterministic() bool {
 	return *t.Deterministic
 }
 
-// GetOnNullInput returns OnNullInput, or the default "call" if it is absent.
+// GetOnNullInput returns OnNullInput, or its default of "call" if it is nil.
 func (t FunctionDefinitionVersion) GetOnNullInput() FunctionDefinitionVersionOnNullInput {
 	if t.OnNullInput == nil {
 		return "call"
@@ -538,7 +538,7 @@ type FunctionMetadata struct {
 	Secure *bool `json:"secure,omitempty"`
 }
 
-// GetSecure returns Secure, or the default false if it is absent.
+// GetSecure returns Secure, or its default of false if it is nil.
 func (t FunctionMetadata) GetSecure() bool {
 	if t.Secure == nil {
 		return false
@@ -595,7 +595,7 @@ type GetNamespaceResponse struct {
 	Properties nullable.Nullable[map[string]string] `json:"properties,omitempty"`
 }
 
-// GetProperties returns Properties, or the default {} if it is absent.
+// GetProperties returns Properties, or its default of {} if it is nil.
 func (t GetNamespaceResponse) GetProperties() nullable.Nullable[map[string]string] {
 	if t.Properties == nil {
 		return codec.Default[nullable.Nullable[map[string]string]](`{}`)
@@ -686,7 +686,8 @@ type LoadFunctionResult struct {
 	MetadataLocation *string          `json:"metadata-location,omitempty"`
 }
 
-// LoadTableResult contains a table's metadata, the path of its metadata file, and the settings to read its data.
+// LoadTableResult contains a table's metadata, the path of its metadata file, and the settings to
+// read its data.
 type LoadTableResult struct {
 	Config *map[string]string `json:"config,omitempty"`
 
@@ -697,7 +698,8 @@ type LoadTableResult struct {
 	StorageCredentials  *[]StorageCredential      `json:"storage-credentials,omitempty"`
 }
 
-// LoadViewResult contains a view's metadata, the path of its metadata file, and the settings to use the view.
+// LoadViewResult contains a view's metadata, the path of its metadata file, and the settings to use
+// the view.
 type LoadViewResult struct {
 	Config *map[string]string `json:"config,omitempty"`
 
@@ -810,7 +812,7 @@ type PlanTableScanRequest struct {
 	UseSnapshotSchema *bool `json:"use-snapshot-schema,omitempty"`
 }
 
-// GetCaseSensitive returns CaseSensitive, or the default true if it is absent.
+// GetCaseSensitive returns CaseSensitive, or its default of true if it is nil.
 func (t PlanTableScanRequest) GetCaseSensitive() bool {
 	if t.CaseSensitive == nil {
 		return true
@@ -818,7 +820,7 @@ func (t PlanTableScanRequest) GetCaseSensitive() bool {
 	return *t.CaseSensitive
 }
 
-// GetUseSnapshotSchema returns UseSnapshotSchema, or the default false if it is absent.
+// GetUseSnapshotSchema returns UseSnapshotSchema, or its default of false if it is nil.
 func (t PlanTableScanRequest) GetUseSnapshotSchema() bool {
 	if t.UseSnapshotSchema == nil {
 		return false
@@ -880,7 +882,7 @@ type RegisterTableRequest struct {
 	Overwrite *bool `json:"overwrite,omitempty"`
 }
 
-// GetOverwrite returns Overwrite, or the default false if it is absent.
+// GetOverwrite returns Overwrite, or its default of false if it is nil.
 func (t RegisterTableRequest) GetOverwrite() bool {
 	if t.Overwrite == nil {
 		return false
@@ -1073,7 +1075,7 @@ type ViewMetadata = json.RawMessage
 // ViewVersion is one version of a view's definition.
 type ViewVersion = json.RawMessage
 
-// AsApplyFunction0 decodes the union as a ApplyFunction0. It returns an error for any other variant.
+// AsApplyFunction0 returns the union's ApplyFunction0 variant, or an error if it holds another.
 func (t Apply_Function) AsApplyFunction0() (value ApplyFunction0, err error) {
 	return codec.As[ApplyFunction0](t.union,
 		codec.Variant{Types: codec.JSONString})
@@ -1084,7 +1086,8 @@ func (t *Apply_Function) FromApplyFunction0(value ApplyFunction0) error {
 	return codec.From(&t.union, value, "")
 }
 
-// AsCatalogObjectIdentifier decodes the union as a CatalogObjectIdentifier. It returns an error for any other variant.
+// AsCatalogObjectIdentifier returns the union's CatalogObjectIdentifier variant, or an error if it
+// holds another.
 func (t Apply_Function) AsCatalogObjectIdentifier() (value CatalogObjectIdentifier, err error) {
 	return codec.As[CatalogObjectIdentifier](t.union,
 		codec.Variant{Types: codec.JSONArray})
@@ -1095,7 +1098,7 @@ func (t *Apply_Function) FromCatalogObjectIdentifier(value CatalogObjectIdentifi
 	return codec.From(&t.union, value, "")
 }
 
-// AsApplyFunction2 decodes the union as a ApplyFunction2. It returns an error for any other variant.
+// AsApplyFunction2 returns the union's ApplyFunction2 variant, or an error if it holds another.
 func (t Apply_Function) AsApplyFunction2() (value ApplyFunction2, err error) {
 	return codec.As[ApplyFunction2](t.union,
 		codec.Variant{Types: codec.JSONObject, Required: []string{"identifier"}})
@@ -1106,7 +1109,7 @@ func (t *Apply_Function) FromApplyFunction2(value ApplyFunction2) error {
 	return codec.From(&t.union, value, "")
 }
 
-// Apply_FunctionVisitor has a method for each variant of Apply_Function. If a new spec adds a
+// Apply_FunctionVisitor has a method for each variant of Apply_Function. If a spec update adds a
 // variant, the compiler reports each implementation that lacks its method.
 type Apply_FunctionVisitor interface {
 	VisitApplyFunction0(ApplyFunction0) error
@@ -1114,7 +1117,8 @@ type Apply_FunctionVisitor interface {
 	VisitApplyFunction2(ApplyFunction2) error
 }
 
-// Visit calls the visitor's method for the variant that fits best, and returns its error.
+// Visit calls the visitor's method for the variant that best matches the value, and returns its
+// error.
 func (t Apply_Function) Visit(visitor Apply_FunctionVisitor) error {
 	if value, err := t.AsApplyFunction0(); err == nil {
 		return visitor.VisitApplyFunction0(value)
@@ -1128,13 +1132,14 @@ func (t Apply_Function) Visit(visitor Apply_FunctionVisitor) error {
 	return errors.New("no variant of Apply_Function fits the value")
 }
 
-// Apply_FunctionFuncs is a Apply_FunctionVisitor built from optional per-variant functions.
+// Apply_FunctionFuncs implements Apply_FunctionVisitor with an optional function for each variant.
 type Apply_FunctionFuncs struct {
 	ApplyFunction0          func(ApplyFunction0) error
 	CatalogObjectIdentifier func(CatalogObjectIdentifier) error
 	ApplyFunction2          func(ApplyFunction2) error
 
-	// Other is called with the name of any variant that has no function. If it is nil, that variant is a 400 error.
+	// Other is called with the name of any variant that has no function. If it is nil, such a
+	// variant causes a 400 error.
 	Other func(variant string) error
 }
 
@@ -1164,7 +1169,8 @@ func (t *Apply_Function) UnmarshalJSON(text []byte) error {
 	return t.union.UnmarshalJSON(text)
 }
 
-// AsPositionDeleteFile decodes the union as a PositionDeleteFile. It returns an error for any other variant.
+// AsPositionDeleteFile returns the union's PositionDeleteFile variant, or an error if it holds
+// another.
 func (t DeleteFile) AsPositionDeleteFile() (value PositionDeleteFile, err error) {
 	return codec.As[PositionDeleteFile](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "content", Values: []string{"position-deletes"}, Required: []string{"content"}})
@@ -1175,7 +1181,8 @@ func (t *DeleteFile) FromPositionDeleteFile(value PositionDeleteFile) error {
 	return codec.From(&t.union, value, "content", "position-deletes")
 }
 
-// AsEqualityDeleteFile decodes the union as a EqualityDeleteFile. It returns an error for any other variant.
+// AsEqualityDeleteFile returns the union's EqualityDeleteFile variant, or an error if it holds
+// another.
 func (t DeleteFile) AsEqualityDeleteFile() (value EqualityDeleteFile, err error) {
 	return codec.As[EqualityDeleteFile](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "content", Values: []string{"equality-deletes"}, Required: []string{"content"}})
@@ -1186,7 +1193,7 @@ func (t *DeleteFile) FromEqualityDeleteFile(value EqualityDeleteFile) error {
 	return codec.From(&t.union, value, "content", "equality-deletes")
 }
 
-// Discriminator returns the value of content, which identifies the union's variant.
+// Discriminator returns the "content" property, which identifies the union's variant.
 func (t DeleteFile) Discriminator() (string, error) {
 	return codec.Discriminator(t.union, "content")
 }
@@ -1206,14 +1213,15 @@ func (t DeleteFile) ValueByDiscriminator() (any, error) {
 	return nil, errors.New("unknown discriminator value: " + value)
 }
 
-// DeleteFileVisitor has a method for each variant of DeleteFile. If a new spec adds a
-// variant, the compiler reports each implementation that lacks its method.
+// DeleteFileVisitor has a method for each variant of DeleteFile. If a spec update adds a variant,
+// the compiler reports each implementation that lacks its method.
 type DeleteFileVisitor interface {
 	VisitPositionDeleteFile(PositionDeleteFile) error
 	VisitEqualityDeleteFile(EqualityDeleteFile) error
 }
 
-// Visit calls the visitor's method for the variant that the discriminator names, and returns its error.
+// Visit calls the visitor's method for the variant that the discriminator names, and returns its
+// error.
 func (t DeleteFile) Visit(visitor DeleteFileVisitor) error {
 	value, err := t.Discriminator()
 	if err != nil {
@@ -1228,12 +1236,13 @@ func (t DeleteFile) Visit(visitor DeleteFileVisitor) error {
 	return errors.New("unknown discriminator value: " + value)
 }
 
-// DeleteFileFuncs is a DeleteFileVisitor built from optional per-variant functions.
+// DeleteFileFuncs implements DeleteFileVisitor with an optional function for each variant.
 type DeleteFileFuncs struct {
 	PositionDeleteFile func(PositionDeleteFile) error
 	EqualityDeleteFile func(EqualityDeleteFile) error
 
-	// Other is called with the name of any variant that has no function. If it is nil, that variant is a 400 error.
+	// Other is called with the name of any variant that has no function. If it is nil, such a
+	// variant causes a 400 error.
 	Other func(variant string) error
 }
 
@@ -1258,7 +1267,8 @@ func (t *DeleteFile) UnmarshalJSON(text []byte) error {
 	return t.union.UnmarshalJSON(text)
 }
 
-// AsCompletedPlanningResult decodes the union as a CompletedPlanningResult. It returns an error for any other variant.
+// AsCompletedPlanningResult returns the union's CompletedPlanningResult variant, or an error if it
+// holds another.
 func (t FetchPlanningResult) AsCompletedPlanningResult() (value CompletedPlanningResult, err error) {
 	return codec.As[CompletedPlanningResult](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "status", Values: []string{"completed"}, Required: []string{"status"}})
@@ -1269,7 +1279,8 @@ func (t *FetchPlanningResult) FromCompletedPlanningResult(value CompletedPlannin
 	return codec.From(&t.union, value, "status", "completed")
 }
 
-// AsFailedPlanningResult decodes the union as a FailedPlanningResult. It returns an error for any other variant.
+// AsFailedPlanningResult returns the union's FailedPlanningResult variant, or an error if it holds
+// another.
 func (t FetchPlanningResult) AsFailedPlanningResult() (value FailedPlanningResult, err error) {
 	return codec.As[FailedPlanningResult](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "status", Values: []string{"failed"}, Required: []string{"status"}})
@@ -1280,18 +1291,20 @@ func (t *FetchPlanningResult) FromFailedPlanningResult(value FailedPlanningResul
 	return codec.From(&t.union, value, "status", "failed")
 }
 
-// AsEmptyPlanningResult decodes the union as a EmptyPlanningResult. It returns an error for any other variant.
+// AsEmptyPlanningResult returns the union's EmptyPlanningResult variant, or an error if it holds
+// another.
 func (t FetchPlanningResult) AsEmptyPlanningResult() (value EmptyPlanningResult, err error) {
 	return codec.As[EmptyPlanningResult](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "status", Values: []string{"submitted", "cancelled"}, Required: []string{"status"}})
 }
 
-// FromEmptyPlanningResult sets the union to value, with the discriminator "submitted" if value has none.
+// FromEmptyPlanningResult sets the union to value, with the discriminator "submitted" unless value
+// has its own.
 func (t *FetchPlanningResult) FromEmptyPlanningResult(value EmptyPlanningResult) error {
 	return codec.From(&t.union, value, "status", "submitted", "cancelled")
 }
 
-// Discriminator returns the value of status, which identifies the union's variant.
+// Discriminator returns the "status" property, which identifies the union's variant.
 func (t FetchPlanningResult) Discriminator() (string, error) {
 	return codec.Discriminator(t.union, "status")
 }
@@ -1315,15 +1328,16 @@ func (t FetchPlanningResult) ValueByDiscriminator() (any, error) {
 	return nil, errors.New("unknown discriminator value: " + value)
 }
 
-// FetchPlanningResultVisitor has a method for each variant of FetchPlanningResult. If a new spec adds a
-// variant, the compiler reports each implementation that lacks its method.
+// FetchPlanningResultVisitor has a method for each variant of FetchPlanningResult. If a spec update
+// adds a variant, the compiler reports each implementation that lacks its method.
 type FetchPlanningResultVisitor interface {
 	VisitCompletedPlanningResult(CompletedPlanningResult) error
 	VisitFailedPlanningResult(FailedPlanningResult) error
 	VisitEmptyPlanningResult(EmptyPlanningResult) error
 }
 
-// Visit calls the visitor's method for the variant that the discriminator names, and returns its error.
+// Visit calls the visitor's method for the variant that the discriminator names, and returns its
+// error.
 func (t FetchPlanningResult) Visit(visitor FetchPlanningResultVisitor) error {
 	value, err := t.Discriminator()
 	if err != nil {
@@ -1342,13 +1356,15 @@ func (t FetchPlanningResult) Visit(visitor FetchPlanningResultVisitor) error {
 	return errors.New("unknown discriminator value: " + value)
 }
 
-// FetchPlanningResultFuncs is a FetchPlanningResultVisitor built from optional per-variant functions.
+// FetchPlanningResultFuncs implements FetchPlanningResultVisitor with an optional function for each
+// variant.
 type FetchPlanningResultFuncs struct {
 	CompletedPlanningResult func(CompletedPlanningResult) error
 	FailedPlanningResult    func(FailedPlanningResult) error
 	EmptyPlanningResult     func(EmptyPlanningResult) error
 
-	// Other is called with the name of any variant that has no function. If it is nil, that variant is a 400 error.
+	// Other is called with the name of any variant that has no function. If it is nil, such a
+	// variant causes a 400 error.
 	Other func(variant string) error
 }
 
@@ -1378,7 +1394,7 @@ func (t *FetchPlanningResult) UnmarshalJSON(text []byte) error {
 	return t.union.UnmarshalJSON(text)
 }
 
-// AsValueExpression decodes the union as a ValueExpression. It returns an error for any other variant.
+// AsValueExpression returns the union's ValueExpression variant, or an error if it holds another.
 func (t FunctionArgument) AsValueExpression() (value ValueExpression, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of FunctionArgument", 0); err != nil {
 		return value, err
@@ -1398,7 +1414,7 @@ func (t *FunctionArgument) FromValueExpression(value ValueExpression) error {
 	return codec.From(&t.union, value, "")
 }
 
-// AsPredicate decodes the union as a Predicate. It returns an error for any other variant.
+// AsPredicate returns the union's Predicate variant, or an error if it holds another.
 func (t FunctionArgument) AsPredicate() (value Predicate, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of FunctionArgument", 1); err != nil {
 		return value, err
@@ -1419,14 +1435,15 @@ func (t *FunctionArgument) FromPredicate(value Predicate) error {
 	return codec.From(&t.union, value, "")
 }
 
-// FunctionArgumentVisitor has a method for each variant of FunctionArgument. If a new spec adds a
-// variant, the compiler reports each implementation that lacks its method.
+// FunctionArgumentVisitor has a method for each variant of FunctionArgument. If a spec update adds
+// a variant, the compiler reports each implementation that lacks its method.
 type FunctionArgumentVisitor interface {
 	VisitValueExpression(ValueExpression) error
 	VisitPredicate(Predicate) error
 }
 
-// Visit calls the visitor's method for the variant that fits best, and returns its error.
+// Visit calls the visitor's method for the variant that best matches the value, and returns its
+// error.
 func (t FunctionArgument) Visit(visitor FunctionArgumentVisitor) error {
 	for _, variant := range exactChecker.RankVariants(t.union, "variants of FunctionArgument") {
 		switch variant {
@@ -1443,12 +1460,14 @@ func (t FunctionArgument) Visit(visitor FunctionArgumentVisitor) error {
 	return errors.New("no variant of FunctionArgument fits the value")
 }
 
-// FunctionArgumentFuncs is a FunctionArgumentVisitor built from optional per-variant functions.
+// FunctionArgumentFuncs implements FunctionArgumentVisitor with an optional function for each
+// variant.
 type FunctionArgumentFuncs struct {
 	ValueExpression func(ValueExpression) error
 	Predicate       func(Predicate) error
 
-	// Other is called with the name of any variant that has no function. If it is nil, that variant is a 400 error.
+	// Other is called with the name of any variant that has no function. If it is nil, such a
+	// variant causes a 400 error.
 	Other func(variant string) error
 }
 
@@ -1473,7 +1492,8 @@ func (t *FunctionArgument) UnmarshalJSON(text []byte) error {
 	return t.union.UnmarshalJSON(text)
 }
 
-// AsFunctionDataType0 decodes the union as a FunctionDataType0. It returns an error for any other variant.
+// AsFunctionDataType0 returns the union's FunctionDataType0 variant, or an error if it holds
+// another.
 func (t FunctionDataType) AsFunctionDataType0() (value FunctionDataType0, err error) {
 	return codec.As[FunctionDataType0](t.union,
 		codec.Variant{Types: codec.JSONString})
@@ -1484,7 +1504,7 @@ func (t *FunctionDataType) FromFunctionDataType0(value FunctionDataType0) error 
 	return codec.From(&t.union, value, "")
 }
 
-// AsFunctionListType decodes the union as a FunctionListType. It returns an error for any other variant.
+// AsFunctionListType returns the union's FunctionListType variant, or an error if it holds another.
 func (t FunctionDataType) AsFunctionListType() (value FunctionListType, err error) {
 	return codec.As[FunctionListType](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"list"}, Required: []string{"type"}})
@@ -1495,7 +1515,7 @@ func (t *FunctionDataType) FromFunctionListType(value FunctionListType) error {
 	return codec.From(&t.union, value, "type", "list")
 }
 
-// AsFunctionMapType decodes the union as a FunctionMapType. It returns an error for any other variant.
+// AsFunctionMapType returns the union's FunctionMapType variant, or an error if it holds another.
 func (t FunctionDataType) AsFunctionMapType() (value FunctionMapType, err error) {
 	return codec.As[FunctionMapType](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"map"}, Required: []string{"type"}})
@@ -1506,7 +1526,8 @@ func (t *FunctionDataType) FromFunctionMapType(value FunctionMapType) error {
 	return codec.From(&t.union, value, "type", "map")
 }
 
-// AsFunctionStructType decodes the union as a FunctionStructType. It returns an error for any other variant.
+// AsFunctionStructType returns the union's FunctionStructType variant, or an error if it holds
+// another.
 func (t FunctionDataType) AsFunctionStructType() (value FunctionStructType, err error) {
 	return codec.As[FunctionStructType](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"struct"}, Required: []string{"type"}})
@@ -1517,8 +1538,8 @@ func (t *FunctionDataType) FromFunctionStructType(value FunctionStructType) erro
 	return codec.From(&t.union, value, "type", "struct")
 }
 
-// FunctionDataTypeVisitor has a method for each variant of FunctionDataType. If a new spec adds a
-// variant, the compiler reports each implementation that lacks its method.
+// FunctionDataTypeVisitor has a method for each variant of FunctionDataType. If a spec update adds
+// a variant, the compiler reports each implementation that lacks its method.
 type FunctionDataTypeVisitor interface {
 	VisitFunctionDataType0(FunctionDataType0) error
 	VisitFunctionListType(FunctionListType) error
@@ -1526,7 +1547,8 @@ type FunctionDataTypeVisitor interface {
 	VisitFunctionStructType(FunctionStructType) error
 }
 
-// Visit calls the visitor's method for the variant that fits best, and returns its error.
+// Visit calls the visitor's method for the variant that best matches the value, and returns its
+// error.
 func (t FunctionDataType) Visit(visitor FunctionDataTypeVisitor) error {
 	if value, err := t.AsFunctionDataType0(); err == nil {
 		return visitor.VisitFunctionDataType0(value)
@@ -1543,14 +1565,16 @@ func (t FunctionDataType) Visit(visitor FunctionDataTypeVisitor) error {
 	return errors.New("no variant of FunctionDataType fits the value")
 }
 
-// FunctionDataTypeFuncs is a FunctionDataTypeVisitor built from optional per-variant functions.
+// FunctionDataTypeFuncs implements FunctionDataTypeVisitor with an optional function for each
+// variant.
 type FunctionDataTypeFuncs struct {
 	FunctionDataType0  func(FunctionDataType0) error
 	FunctionListType   func(FunctionListType) error
 	FunctionMapType    func(FunctionMapType) error
 	FunctionStructType func(FunctionStructType) error
 
-	// Other is called with the name of any variant that has no function. If it is nil, that variant is a 400 error.
+	// Other is called with the name of any variant that has no function. If it is nil, such a
+	// variant causes a 400 error.
 	Other func(variant string) error
 }
 
@@ -1585,7 +1609,8 @@ func (t *FunctionDataType) UnmarshalJSON(text []byte) error {
 	return t.union.UnmarshalJSON(text)
 }
 
-// AsFunctionSQLRepresentation decodes the union as a FunctionSQLRepresentation. It returns an error for any other variant.
+// AsFunctionSQLRepresentation returns the union's FunctionSQLRepresentation variant, or an error if
+// it holds another.
 func (t FunctionRepresentation) AsFunctionSQLRepresentation() (value FunctionSQLRepresentation, err error) {
 	return codec.As[FunctionSQLRepresentation](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"sql"}, Required: []string{"type"}})
@@ -1596,13 +1621,14 @@ func (t *FunctionRepresentation) FromFunctionSQLRepresentation(value FunctionSQL
 	return codec.From(&t.union, value, "type", "sql")
 }
 
-// FunctionRepresentationVisitor has a method for each variant of FunctionRepresentation. If a new spec adds a
-// variant, the compiler reports each implementation that lacks its method.
+// FunctionRepresentationVisitor has a method for each variant of FunctionRepresentation. If a spec
+// update adds a variant, the compiler reports each implementation that lacks its method.
 type FunctionRepresentationVisitor interface {
 	VisitFunctionSQLRepresentation(FunctionSQLRepresentation) error
 }
 
-// Visit calls the visitor's method for the variant that fits best, and returns its error.
+// Visit calls the visitor's method for the variant that best matches the value, and returns its
+// error.
 func (t FunctionRepresentation) Visit(visitor FunctionRepresentationVisitor) error {
 	if value, err := t.AsFunctionSQLRepresentation(); err == nil {
 		return visitor.VisitFunctionSQLRepresentation(value)
@@ -1610,11 +1636,13 @@ func (t FunctionRepresentation) Visit(visitor FunctionRepresentationVisitor) err
 	return errors.New("no variant of FunctionRepresentation fits the value")
 }
 
-// FunctionRepresentationFuncs is a FunctionRepresentationVisitor built from optional per-variant functions.
+// FunctionRepresentationFuncs implements FunctionRepresentationVisitor with an optional function
+// for each variant.
 type FunctionRepresentationFuncs struct {
 	FunctionSQLRepresentation func(FunctionSQLRepresentation) error
 
-	// Other is called with the name of any variant that has no function. If it is nil, that variant is a 400 error.
+	// Other is called with the name of any variant that has no function. If it is nil, such a
+	// variant causes a 400 error.
 	Other func(variant string) error
 }
 
@@ -1634,7 +1662,8 @@ func (t *FunctionRepresentation) UnmarshalJSON(text []byte) error {
 	return t.union.UnmarshalJSON(text)
 }
 
-// AsPrimitiveTypeValue decodes the union as a PrimitiveTypeValue. It returns an error for any other variant.
+// AsPrimitiveTypeValue returns the union's PrimitiveTypeValue variant, or an error if it holds
+// another.
 func (t Literal) AsPrimitiveTypeValue() (value PrimitiveTypeValue, err error) {
 	return codec.As[PrimitiveTypeValue](t.union,
 		codec.Variant{Types: codec.JSONBoolean},
@@ -1648,7 +1677,7 @@ func (t *Literal) FromPrimitiveTypeValue(value PrimitiveTypeValue) error {
 	return codec.From(&t.union, value, "")
 }
 
-// AsLiteral1 decodes the union as a Literal1. It returns an error for any other variant.
+// AsLiteral1 returns the union's Literal1 variant, or an error if it holds another.
 func (t Literal) AsLiteral1() (value Literal1, err error) {
 	return codec.As[Literal1](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"literal"}, Required: []string{"type"}})
@@ -1659,14 +1688,15 @@ func (t *Literal) FromLiteral1(value Literal1) error {
 	return codec.From(&t.union, value, "type", "literal")
 }
 
-// LiteralVisitor has a method for each variant of Literal. If a new spec adds a
-// variant, the compiler reports each implementation that lacks its method.
+// LiteralVisitor has a method for each variant of Literal. If a spec update adds a variant, the
+// compiler reports each implementation that lacks its method.
 type LiteralVisitor interface {
 	VisitPrimitiveTypeValue(PrimitiveTypeValue) error
 	VisitLiteral1(Literal1) error
 }
 
-// Visit calls the visitor's method for the variant that fits best, and returns its error.
+// Visit calls the visitor's method for the variant that best matches the value, and returns its
+// error.
 func (t Literal) Visit(visitor LiteralVisitor) error {
 	if value, err := t.AsPrimitiveTypeValue(); err == nil {
 		return visitor.VisitPrimitiveTypeValue(value)
@@ -1677,12 +1707,13 @@ func (t Literal) Visit(visitor LiteralVisitor) error {
 	return errors.New("no variant of Literal fits the value")
 }
 
-// LiteralFuncs is a LiteralVisitor built from optional per-variant functions.
+// LiteralFuncs implements LiteralVisitor with an optional function for each variant.
 type LiteralFuncs struct {
 	PrimitiveTypeValue func(PrimitiveTypeValue) error
 	Literal1           func(Literal1) error
 
-	// Other is called with the name of any variant that has no function. If it is nil, that variant is a 400 error.
+	// Other is called with the name of any variant that has no function. If it is nil, such a
+	// variant causes a 400 error.
 	Other func(variant string) error
 }
 
@@ -1707,7 +1738,7 @@ func (t *Literal) UnmarshalJSON(text []byte) error {
 	return t.union.UnmarshalJSON(text)
 }
 
-// AsLiterals0 decodes the union as a Literals0. It returns an error for any other variant.
+// AsLiterals0 returns the union's Literals0 variant, or an error if it holds another.
 func (t Literals) AsLiterals0() (value Literals0, err error) {
 	return codec.As[Literals0](t.union,
 		codec.Variant{Types: codec.JSONArray})
@@ -1718,7 +1749,7 @@ func (t *Literals) FromLiterals0(value Literals0) error {
 	return codec.From(&t.union, value, "")
 }
 
-// AsLiterals1 decodes the union as a Literals1. It returns an error for any other variant.
+// AsLiterals1 returns the union's Literals1 variant, or an error if it holds another.
 func (t Literals) AsLiterals1() (value Literals1, err error) {
 	return codec.As[Literals1](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"literals"}, Required: []string{"type"}})
@@ -1729,14 +1760,15 @@ func (t *Literals) FromLiterals1(value Literals1) error {
 	return codec.From(&t.union, value, "type", "literals")
 }
 
-// LiteralsVisitor has a method for each variant of Literals. If a new spec adds a
-// variant, the compiler reports each implementation that lacks its method.
+// LiteralsVisitor has a method for each variant of Literals. If a spec update adds a variant, the
+// compiler reports each implementation that lacks its method.
 type LiteralsVisitor interface {
 	VisitLiterals0(Literals0) error
 	VisitLiterals1(Literals1) error
 }
 
-// Visit calls the visitor's method for the variant that fits best, and returns its error.
+// Visit calls the visitor's method for the variant that best matches the value, and returns its
+// error.
 func (t Literals) Visit(visitor LiteralsVisitor) error {
 	if value, err := t.AsLiterals0(); err == nil {
 		return visitor.VisitLiterals0(value)
@@ -1747,12 +1779,13 @@ func (t Literals) Visit(visitor LiteralsVisitor) error {
 	return errors.New("no variant of Literals fits the value")
 }
 
-// LiteralsFuncs is a LiteralsVisitor built from optional per-variant functions.
+// LiteralsFuncs implements LiteralsVisitor with an optional function for each variant.
 type LiteralsFuncs struct {
 	Literals0 func(Literals0) error
 	Literals1 func(Literals1) error
 
-	// Other is called with the name of any variant that has no function. If it is nil, that variant is a 400 error.
+	// Other is called with the name of any variant that has no function. If it is nil, such a
+	// variant causes a 400 error.
 	Other func(variant string) error
 }
 
@@ -1777,7 +1810,7 @@ func (t *Literals) UnmarshalJSON(text []byte) error {
 	return t.union.UnmarshalJSON(text)
 }
 
-// AsCounterResult decodes the union as a CounterResult. It returns an error for any other variant.
+// AsCounterResult returns the union's CounterResult variant, or an error if it holds another.
 func (t MetricResult) AsCounterResult() (value CounterResult, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of MetricResult", 0); err != nil {
 		return value, err
@@ -1791,7 +1824,7 @@ func (t *MetricResult) FromCounterResult(value CounterResult) error {
 	return codec.From(&t.union, value, "")
 }
 
-// AsTimerResult decodes the union as a TimerResult. It returns an error for any other variant.
+// AsTimerResult returns the union's TimerResult variant, or an error if it holds another.
 func (t MetricResult) AsTimerResult() (value TimerResult, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of MetricResult", 1); err != nil {
 		return value, err
@@ -1805,14 +1838,15 @@ func (t *MetricResult) FromTimerResult(value TimerResult) error {
 	return codec.From(&t.union, value, "")
 }
 
-// MetricResultVisitor has a method for each variant of MetricResult. If a new spec adds a
+// MetricResultVisitor has a method for each variant of MetricResult. If a spec update adds a
 // variant, the compiler reports each implementation that lacks its method.
 type MetricResultVisitor interface {
 	VisitCounterResult(CounterResult) error
 	VisitTimerResult(TimerResult) error
 }
 
-// Visit calls the visitor's method for the variant that fits best, and returns its error.
+// Visit calls the visitor's method for the variant that best matches the value, and returns its
+// error.
 func (t MetricResult) Visit(visitor MetricResultVisitor) error {
 	for _, variant := range exactChecker.RankVariants(t.union, "variants of MetricResult") {
 		switch variant {
@@ -1829,12 +1863,13 @@ func (t MetricResult) Visit(visitor MetricResultVisitor) error {
 	return errors.New("no variant of MetricResult fits the value")
 }
 
-// MetricResultFuncs is a MetricResultVisitor built from optional per-variant functions.
+// MetricResultFuncs implements MetricResultVisitor with an optional function for each variant.
 type MetricResultFuncs struct {
 	CounterResult func(CounterResult) error
 	TimerResult   func(TimerResult) error
 
-	// Other is called with the name of any variant that has no function. If it is nil, that variant is a 400 error.
+	// Other is called with the name of any variant that has no function. If it is nil, such a
+	// variant causes a 400 error.
 	Other func(variant string) error
 }
 
@@ -1859,36 +1894,41 @@ func (t *MetricResult) UnmarshalJSON(text []byte) error {
 	return t.union.UnmarshalJSON(text)
 }
 
-// AsOAuthClientCredentialsRequest decodes the union as a OAuthClientCredentialsRequest. It returns an error for any other variant.
+// AsOAuthClientCredentialsRequest returns the union's OAuthClientCredentialsRequest variant, or an
+// error if it holds another.
 func (t OAuthTokenRequest) AsOAuthClientCredentialsRequest() (value OAuthClientCredentialsRequest, err error) {
 	return codec.As[OAuthClientCredentialsRequest](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "grant_type", Values: []string{"client_credentials"}, Required: []string{"grant_type"}})
 }
 
-// FromOAuthClientCredentialsRequest sets the union to value, with the discriminator "client_credentials".
+// FromOAuthClientCredentialsRequest sets the union to value, with the discriminator
+// "client_credentials".
 func (t *OAuthTokenRequest) FromOAuthClientCredentialsRequest(value OAuthClientCredentialsRequest) error {
 	return codec.From(&t.union, value, "grant_type", "client_credentials")
 }
 
-// AsOAuthTokenExchangeRequest decodes the union as a OAuthTokenExchangeRequest. It returns an error for any other variant.
+// AsOAuthTokenExchangeRequest returns the union's OAuthTokenExchangeRequest variant, or an error if
+// it holds another.
 func (t OAuthTokenRequest) AsOAuthTokenExchangeRequest() (value OAuthTokenExchangeRequest, err error) {
 	return codec.As[OAuthTokenExchangeRequest](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "grant_type", Values: []string{"urn:ietf:params:oauth:grant-type:token-exchange"}, Required: []string{"grant_type"}})
 }
 
-// FromOAuthTokenExchangeRequest sets the union to value, with the discriminator "urn:ietf:params:oauth:grant-type:token-exchange".
+// FromOAuthTokenExchangeRequest sets the union to value, with the discriminator
+// "urn:ietf:params:oauth:grant-type:token-exchange".
 func (t *OAuthTokenRequest) FromOAuthTokenExchangeRequest(value OAuthTokenExchangeRequest) error {
 	return codec.From(&t.union, value, "grant_type", "urn:ietf:params:oauth:grant-type:token-exchange")
 }
 
-// OAuthTokenRequestVisitor has a method for each variant of OAuthTokenRequest. If a new spec adds a
-// variant, the compiler reports each implementation that lacks its method.
+// OAuthTokenRequestVisitor has a method for each variant of OAuthTokenRequest. If a spec update
+// adds a variant, the compiler reports each implementation that lacks its method.
 type OAuthTokenRequestVisitor interface {
 	VisitOAuthClientCredentialsRequest(OAuthClientCredentialsRequest) error
 	VisitOAuthTokenExchangeRequest(OAuthTokenExchangeRequest) error
 }
 
-// Visit calls the visitor's method for the variant that fits best, and returns its error.
+// Visit calls the visitor's method for the variant that best matches the value, and returns its
+// error.
 func (t OAuthTokenRequest) Visit(visitor OAuthTokenRequestVisitor) error {
 	if value, err := t.AsOAuthClientCredentialsRequest(); err == nil {
 		return visitor.VisitOAuthClientCredentialsRequest(value)
@@ -1899,12 +1939,14 @@ func (t OAuthTokenRequest) Visit(visitor OAuthTokenRequestVisitor) error {
 	return errors.New("no variant of OAuthTokenRequest fits the value")
 }
 
-// OAuthTokenRequestFuncs is a OAuthTokenRequestVisitor built from optional per-variant functions.
+// OAuthTokenRequestFuncs implements OAuthTokenRequestVisitor with an optional function for each
+// variant.
 type OAuthTokenRequestFuncs struct {
 	OAuthClientCredentialsRequest func(OAuthClientCredentialsRequest) error
 	OAuthTokenExchangeRequest     func(OAuthTokenExchangeRequest) error
 
-	// Other is called with the name of any variant that has no function. If it is nil, that variant is a 400 error.
+	// Other is called with the name of any variant that has no function. If it is nil, such a
+	// variant causes a 400 error.
 	Other func(variant string) error
 }
 
@@ -1929,7 +1971,8 @@ func (t *OAuthTokenRequest) UnmarshalJSON(text []byte) error {
 	return t.union.UnmarshalJSON(text)
 }
 
-// AsCompletedPlanningWithIDResult decodes the union as a CompletedPlanningWithIDResult. It returns an error for any other variant.
+// AsCompletedPlanningWithIDResult returns the union's CompletedPlanningWithIDResult variant, or an
+// error if it holds another.
 func (t PlanTableScanResult) AsCompletedPlanningWithIDResult() (value CompletedPlanningWithIDResult, err error) {
 	return codec.As[CompletedPlanningWithIDResult](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "status", Values: []string{"completed"}, Required: []string{"status"}})
@@ -1940,7 +1983,8 @@ func (t *PlanTableScanResult) FromCompletedPlanningWithIDResult(value CompletedP
 	return codec.From(&t.union, value, "status", "completed")
 }
 
-// AsFailedPlanningResult decodes the union as a FailedPlanningResult. It returns an error for any other variant.
+// AsFailedPlanningResult returns the union's FailedPlanningResult variant, or an error if it holds
+// another.
 func (t PlanTableScanResult) AsFailedPlanningResult() (value FailedPlanningResult, err error) {
 	return codec.As[FailedPlanningResult](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "status", Values: []string{"failed"}, Required: []string{"status"}})
@@ -1951,7 +1995,8 @@ func (t *PlanTableScanResult) FromFailedPlanningResult(value FailedPlanningResul
 	return codec.From(&t.union, value, "status", "failed")
 }
 
-// AsAsyncPlanningResult decodes the union as a AsyncPlanningResult. It returns an error for any other variant.
+// AsAsyncPlanningResult returns the union's AsyncPlanningResult variant, or an error if it holds
+// another.
 func (t PlanTableScanResult) AsAsyncPlanningResult() (value AsyncPlanningResult, err error) {
 	return codec.As[AsyncPlanningResult](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "status", Values: []string{"submitted"}, Required: []string{"status"}})
@@ -1962,7 +2007,8 @@ func (t *PlanTableScanResult) FromAsyncPlanningResult(value AsyncPlanningResult)
 	return codec.From(&t.union, value, "status", "submitted")
 }
 
-// AsEmptyPlanningResult decodes the union as a EmptyPlanningResult. It returns an error for any other variant.
+// AsEmptyPlanningResult returns the union's EmptyPlanningResult variant, or an error if it holds
+// another.
 func (t PlanTableScanResult) AsEmptyPlanningResult() (value EmptyPlanningResult, err error) {
 	return codec.As[EmptyPlanningResult](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "status", Values: []string{"cancelled"}, Required: []string{"status"}})
@@ -1973,7 +2019,7 @@ func (t *PlanTableScanResult) FromEmptyPlanningResult(value EmptyPlanningResult)
 	return codec.From(&t.union, value, "status", "cancelled")
 }
 
-// Discriminator returns the value of status, which identifies the union's variant.
+// Discriminator returns the "status" property, which identifies the union's variant.
 func (t PlanTableScanResult) Discriminator() (string, error) {
 	return codec.Discriminator(t.union, "status")
 }
@@ -1997,8 +2043,8 @@ func (t PlanTableScanResult) ValueByDiscriminator() (any, error) {
 	return nil, errors.New("unknown discriminator value: " + value)
 }
 
-// PlanTableScanResultVisitor has a method for each variant of PlanTableScanResult. If a new spec adds a
-// variant, the compiler reports each implementation that lacks its method.
+// PlanTableScanResultVisitor has a method for each variant of PlanTableScanResult. If a spec update
+// adds a variant, the compiler reports each implementation that lacks its method.
 type PlanTableScanResultVisitor interface {
 	VisitCompletedPlanningWithIDResult(CompletedPlanningWithIDResult) error
 	VisitFailedPlanningResult(FailedPlanningResult) error
@@ -2006,7 +2052,8 @@ type PlanTableScanResultVisitor interface {
 	VisitEmptyPlanningResult(EmptyPlanningResult) error
 }
 
-// Visit calls the visitor's method for the variant that the discriminator names, and returns its error.
+// Visit calls the visitor's method for the variant that the discriminator names, and returns its
+// error.
 func (t PlanTableScanResult) Visit(visitor PlanTableScanResultVisitor) error {
 	value, err := t.Discriminator()
 	if err != nil {
@@ -2025,14 +2072,16 @@ func (t PlanTableScanResult) Visit(visitor PlanTableScanResultVisitor) error {
 	return errors.New("unknown discriminator value: " + value)
 }
 
-// PlanTableScanResultFuncs is a PlanTableScanResultVisitor built from optional per-variant functions.
+// PlanTableScanResultFuncs implements PlanTableScanResultVisitor with an optional function for each
+// variant.
 type PlanTableScanResultFuncs struct {
 	CompletedPlanningWithIDResult func(CompletedPlanningWithIDResult) error
 	FailedPlanningResult          func(FailedPlanningResult) error
 	AsyncPlanningResult           func(AsyncPlanningResult) error
 	EmptyPlanningResult           func(EmptyPlanningResult) error
 
-	// Other is called with the name of any variant that has no function. If it is nil, that variant is a 400 error.
+	// Other is called with the name of any variant that has no function. If it is nil, such a
+	// variant causes a 400 error.
 	Other func(variant string) error
 }
 
@@ -2067,7 +2116,7 @@ func (t *PlanTableScanResult) UnmarshalJSON(text []byte) error {
 	return t.union.UnmarshalJSON(text)
 }
 
-// AsPredicate0 decodes the union as a Predicate0. It returns an error for any other variant.
+// AsPredicate0 returns the union's Predicate0 variant, or an error if it holds another.
 func (t Predicate) AsPredicate0() (value Predicate0, err error) {
 	return codec.As[Predicate0](t.union,
 		codec.Variant{Types: codec.JSONBoolean})
@@ -2078,7 +2127,7 @@ func (t *Predicate) FromPredicate0(value Predicate0) error {
 	return codec.From(&t.union, value, "")
 }
 
-// AsTrueExpression decodes the union as a TrueExpression. It returns an error for any other variant.
+// AsTrueExpression returns the union's TrueExpression variant, or an error if it holds another.
 func (t Predicate) AsTrueExpression() (value TrueExpression, err error) {
 	return codec.As[TrueExpression](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"true"}, Required: []string{"type"}})
@@ -2089,7 +2138,7 @@ func (t *Predicate) FromTrueExpression(value TrueExpression) error {
 	return codec.From(&t.union, value, "type", "true")
 }
 
-// AsFalseExpression decodes the union as a FalseExpression. It returns an error for any other variant.
+// AsFalseExpression returns the union's FalseExpression variant, or an error if it holds another.
 func (t Predicate) AsFalseExpression() (value FalseExpression, err error) {
 	return codec.As[FalseExpression](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"false"}, Required: []string{"type"}})
@@ -2100,7 +2149,7 @@ func (t *Predicate) FromFalseExpression(value FalseExpression) error {
 	return codec.From(&t.union, value, "type", "false")
 }
 
-// AsAndOrPredicate decodes the union as a AndOrPredicate. It returns an error for any other variant.
+// AsAndOrPredicate returns the union's AndOrPredicate variant, or an error if it holds another.
 func (t Predicate) AsAndOrPredicate() (value AndOrPredicate, err error) {
 	return codec.As[AndOrPredicate](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"and", "or"}, Required: []string{"type"}})
@@ -2111,7 +2160,7 @@ func (t *Predicate) FromAndOrPredicate(value AndOrPredicate) error {
 	return codec.From(&t.union, value, "")
 }
 
-// AsNotPredicate decodes the union as a NotPredicate. It returns an error for any other variant.
+// AsNotPredicate returns the union's NotPredicate variant, or an error if it holds another.
 func (t Predicate) AsNotPredicate() (value NotPredicate, err error) {
 	return codec.As[NotPredicate](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"not"}, Required: []string{"type"}})
@@ -2122,7 +2171,7 @@ func (t *Predicate) FromNotPredicate(value NotPredicate) error {
 	return codec.From(&t.union, value, "type", "not")
 }
 
-// AsUnaryPredicate decodes the union as a UnaryPredicate. It returns an error for any other variant.
+// AsUnaryPredicate returns the union's UnaryPredicate variant, or an error if it holds another.
 func (t Predicate) AsUnaryPredicate() (value UnaryPredicate, err error) {
 	return codec.As[UnaryPredicate](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"is-nan", "is-null", "not-nan", "not-null"}, Required: []string{"type"}})
@@ -2133,7 +2182,8 @@ func (t *Predicate) FromUnaryPredicate(value UnaryPredicate) error {
 	return codec.From(&t.union, value, "")
 }
 
-// AsComparisonPredicate decodes the union as a ComparisonPredicate. It returns an error for any other variant.
+// AsComparisonPredicate returns the union's ComparisonPredicate variant, or an error if it holds
+// another.
 func (t Predicate) AsComparisonPredicate() (value ComparisonPredicate, err error) {
 	return codec.As[ComparisonPredicate](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"eq", "gt", "gt-eq", "lt", "lt-eq", "not-eq", "not-starts-with", "starts-with"}, Required: []string{"type"}})
@@ -2144,7 +2194,7 @@ func (t *Predicate) FromComparisonPredicate(value ComparisonPredicate) error {
 	return codec.From(&t.union, value, "")
 }
 
-// AsSetPredicate decodes the union as a SetPredicate. It returns an error for any other variant.
+// AsSetPredicate returns the union's SetPredicate variant, or an error if it holds another.
 func (t Predicate) AsSetPredicate() (value SetPredicate, err error) {
 	return codec.As[SetPredicate](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"in", "not-in"}, Required: []string{"type"}})
@@ -2155,8 +2205,8 @@ func (t *Predicate) FromSetPredicate(value SetPredicate) error {
 	return codec.From(&t.union, value, "")
 }
 
-// PredicateVisitor has a method for each variant of Predicate. If a new spec adds a
-// variant, the compiler reports each implementation that lacks its method.
+// PredicateVisitor has a method for each variant of Predicate. If a spec update adds a variant, the
+// compiler reports each implementation that lacks its method.
 type PredicateVisitor interface {
 	VisitPredicate0(Predicate0) error
 	VisitTrueExpression(TrueExpression) error
@@ -2168,7 +2218,8 @@ type PredicateVisitor interface {
 	VisitSetPredicate(SetPredicate) error
 }
 
-// Visit calls the visitor's method for the variant that fits best, and returns its error.
+// Visit calls the visitor's method for the variant that best matches the value, and returns its
+// error.
 func (t Predicate) Visit(visitor PredicateVisitor) error {
 	if value, err := t.AsPredicate0(); err == nil {
 		return visitor.VisitPredicate0(value)
@@ -2197,7 +2248,7 @@ func (t Predicate) Visit(visitor PredicateVisitor) error {
 	return errors.New("no variant of Predicate fits the value")
 }
 
-// PredicateFuncs is a PredicateVisitor built from optional per-variant functions.
+// PredicateFuncs implements PredicateVisitor with an optional function for each variant.
 type PredicateFuncs struct {
 	Predicate0          func(Predicate0) error
 	TrueExpression      func(TrueExpression) error
@@ -2208,7 +2259,8 @@ type PredicateFuncs struct {
 	ComparisonPredicate func(ComparisonPredicate) error
 	SetPredicate        func(SetPredicate) error
 
-	// Other is called with the name of any variant that has no function. If it is nil, that variant is a 400 error.
+	// Other is called with the name of any variant that has no function. If it is nil, such a
+	// variant causes a 400 error.
 	Other func(variant string) error
 }
 
@@ -2263,7 +2315,7 @@ func (t *Predicate) UnmarshalJSON(text []byte) error {
 	return t.union.UnmarshalJSON(text)
 }
 
-// AsBooleanTypeValue decodes the union as a BooleanTypeValue. It returns an error for any other variant.
+// AsBooleanTypeValue returns the union's BooleanTypeValue variant, or an error if it holds another.
 func (t PrimitiveTypeValue) AsBooleanTypeValue() (value BooleanTypeValue, err error) {
 	return codec.As[BooleanTypeValue](t.union,
 		codec.Variant{Types: codec.JSONBoolean})
@@ -2274,7 +2326,7 @@ func (t *PrimitiveTypeValue) FromBooleanTypeValue(value BooleanTypeValue) error 
 	return codec.From(&t.union, value, "")
 }
 
-// AsIntegerTypeValue decodes the union as a IntegerTypeValue. It returns an error for any other variant.
+// AsIntegerTypeValue returns the union's IntegerTypeValue variant, or an error if it holds another.
 func (t PrimitiveTypeValue) AsIntegerTypeValue() (value IntegerTypeValue, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 0); err != nil {
 		return value, err
@@ -2288,7 +2340,7 @@ func (t *PrimitiveTypeValue) FromIntegerTypeValue(value IntegerTypeValue) error 
 	return codec.From(&t.union, value, "")
 }
 
-// AsLongTypeValue decodes the union as a LongTypeValue. It returns an error for any other variant.
+// AsLongTypeValue returns the union's LongTypeValue variant, or an error if it holds another.
 func (t PrimitiveTypeValue) AsLongTypeValue() (value LongTypeValue, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 1); err != nil {
 		return value, err
@@ -2302,7 +2354,7 @@ func (t *PrimitiveTypeValue) FromLongTypeValue(value LongTypeValue) error {
 	return codec.From(&t.union, value, "")
 }
 
-// AsFloatTypeValue decodes the union as a FloatTypeValue. It returns an error for any other variant.
+// AsFloatTypeValue returns the union's FloatTypeValue variant, or an error if it holds another.
 func (t PrimitiveTypeValue) AsFloatTypeValue() (value FloatTypeValue, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 2); err != nil {
 		return value, err
@@ -2316,7 +2368,7 @@ func (t *PrimitiveTypeValue) FromFloatTypeValue(value FloatTypeValue) error {
 	return codec.From(&t.union, value, "")
 }
 
-// AsDoubleTypeValue decodes the union as a DoubleTypeValue. It returns an error for any other variant.
+// AsDoubleTypeValue returns the union's DoubleTypeValue variant, or an error if it holds another.
 func (t PrimitiveTypeValue) AsDoubleTypeValue() (value DoubleTypeValue, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 3); err != nil {
 		return value, err
@@ -2330,7 +2382,7 @@ func (t *PrimitiveTypeValue) FromDoubleTypeValue(value DoubleTypeValue) error {
 	return codec.From(&t.union, value, "")
 }
 
-// AsDecimalTypeValue decodes the union as a DecimalTypeValue. It returns an error for any other variant.
+// AsDecimalTypeValue returns the union's DecimalTypeValue variant, or an error if it holds another.
 func (t PrimitiveTypeValue) AsDecimalTypeValue() (value DecimalTypeValue, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 4); err != nil {
 		return value, err
@@ -2344,7 +2396,7 @@ func (t *PrimitiveTypeValue) FromDecimalTypeValue(value DecimalTypeValue) error 
 	return codec.From(&t.union, value, "")
 }
 
-// AsStringTypeValue decodes the union as a StringTypeValue. It returns an error for any other variant.
+// AsStringTypeValue returns the union's StringTypeValue variant, or an error if it holds another.
 func (t PrimitiveTypeValue) AsStringTypeValue() (value StringTypeValue, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 5); err != nil {
 		return value, err
@@ -2358,7 +2410,7 @@ func (t *PrimitiveTypeValue) FromStringTypeValue(value StringTypeValue) error {
 	return codec.From(&t.union, value, "")
 }
 
-// AsUUIDTypeValue decodes the union as a UUIDTypeValue. It returns an error for any other variant.
+// AsUUIDTypeValue returns the union's UUIDTypeValue variant, or an error if it holds another.
 func (t PrimitiveTypeValue) AsUUIDTypeValue() (value UUIDTypeValue, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 6); err != nil {
 		return value, err
@@ -2372,7 +2424,7 @@ func (t *PrimitiveTypeValue) FromUUIDTypeValue(value UUIDTypeValue) error {
 	return codec.From(&t.union, value, "")
 }
 
-// AsDateTypeValue decodes the union as a DateTypeValue. It returns an error for any other variant.
+// AsDateTypeValue returns the union's DateTypeValue variant, or an error if it holds another.
 func (t PrimitiveTypeValue) AsDateTypeValue() (value DateTypeValue, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 7); err != nil {
 		return value, err
@@ -2386,7 +2438,7 @@ func (t *PrimitiveTypeValue) FromDateTypeValue(value DateTypeValue) error {
 	return codec.From(&t.union, value, "")
 }
 
-// AsTimeTypeValue decodes the union as a TimeTypeValue. It returns an error for any other variant.
+// AsTimeTypeValue returns the union's TimeTypeValue variant, or an error if it holds another.
 func (t PrimitiveTypeValue) AsTimeTypeValue() (value TimeTypeValue, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 8); err != nil {
 		return value, err
@@ -2400,7 +2452,8 @@ func (t *PrimitiveTypeValue) FromTimeTypeValue(value TimeTypeValue) error {
 	return codec.From(&t.union, value, "")
 }
 
-// AsTimestampTypeValue decodes the union as a TimestampTypeValue. It returns an error for any other variant.
+// AsTimestampTypeValue returns the union's TimestampTypeValue variant, or an error if it holds
+// another.
 func (t PrimitiveTypeValue) AsTimestampTypeValue() (value TimestampTypeValue, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 9); err != nil {
 		return value, err
@@ -2414,7 +2467,8 @@ func (t *PrimitiveTypeValue) FromTimestampTypeValue(value TimestampTypeValue) er
 	return codec.From(&t.union, value, "")
 }
 
-// AsTimestampTzTypeValue decodes the union as a TimestampTzTypeValue. It returns an error for any other variant.
+// AsTimestampTzTypeValue returns the union's TimestampTzTypeValue variant, or an error if it holds
+// another.
 func (t PrimitiveTypeValue) AsTimestampTzTypeValue() (value TimestampTzTypeValue, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 10); err != nil {
 		return value, err
@@ -2428,7 +2482,8 @@ func (t *PrimitiveTypeValue) FromTimestampTzTypeValue(value TimestampTzTypeValue
 	return codec.From(&t.union, value, "")
 }
 
-// AsTimestampNanoTypeValue decodes the union as a TimestampNanoTypeValue. It returns an error for any other variant.
+// AsTimestampNanoTypeValue returns the union's TimestampNanoTypeValue variant, or an error if it
+// holds another.
 func (t PrimitiveTypeValue) AsTimestampNanoTypeValue() (value TimestampNanoTypeValue, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 11); err != nil {
 		return value, err
@@ -2442,7 +2497,8 @@ func (t *PrimitiveTypeValue) FromTimestampNanoTypeValue(value TimestampNanoTypeV
 	return codec.From(&t.union, value, "")
 }
 
-// AsTimestampTzNanoTypeValue decodes the union as a TimestampTzNanoTypeValue. It returns an error for any other variant.
+// AsTimestampTzNanoTypeValue returns the union's TimestampTzNanoTypeValue variant, or an error if
+// it holds another.
 func (t PrimitiveTypeValue) AsTimestampTzNanoTypeValue() (value TimestampTzNanoTypeValue, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 12); err != nil {
 		return value, err
@@ -2456,7 +2512,7 @@ func (t *PrimitiveTypeValue) FromTimestampTzNanoTypeValue(value TimestampTzNanoT
 	return codec.From(&t.union, value, "")
 }
 
-// AsFixedTypeValue decodes the union as a FixedTypeValue. It returns an error for any other variant.
+// AsFixedTypeValue returns the union's FixedTypeValue variant, or an error if it holds another.
 func (t PrimitiveTypeValue) AsFixedTypeValue() (value FixedTypeValue, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 13); err != nil {
 		return value, err
@@ -2470,7 +2526,7 @@ func (t *PrimitiveTypeValue) FromFixedTypeValue(value FixedTypeValue) error {
 	return codec.From(&t.union, value, "")
 }
 
-// AsBinaryTypeValue decodes the union as a BinaryTypeValue. It returns an error for any other variant.
+// AsBinaryTypeValue returns the union's BinaryTypeValue variant, or an error if it holds another.
 func (t PrimitiveTypeValue) AsBinaryTypeValue() (value BinaryTypeValue, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 14); err != nil {
 		return value, err
@@ -2484,8 +2540,8 @@ func (t *PrimitiveTypeValue) FromBinaryTypeValue(value BinaryTypeValue) error {
 	return codec.From(&t.union, value, "")
 }
 
-// PrimitiveTypeValueVisitor has a method for each variant of PrimitiveTypeValue. If a new spec adds a
-// variant, the compiler reports each implementation that lacks its method.
+// PrimitiveTypeValueVisitor has a method for each variant of PrimitiveTypeValue. If a spec update
+// adds a variant, the compiler reports each implementation that lacks its method.
 type PrimitiveTypeValueVisitor interface {
 	VisitBooleanTypeValue(BooleanTypeValue) error
 	VisitIntegerTypeValue(IntegerTypeValue) error
@@ -2505,7 +2561,8 @@ type PrimitiveTypeValueVisitor interface {
 	VisitBinaryTypeValue(BinaryTypeValue) error
 }
 
-// Visit calls the visitor's method for the variant that fits best, and returns its error.
+// Visit calls the visitor's method for the variant that best matches the value, and returns its
+// error.
 func (t PrimitiveTypeValue) Visit(visitor PrimitiveTypeValueVisitor) error {
 	if funcs, ok := codec.CopyFuncs[PrimitiveTypeValueFuncs](visitor); ok && funcs.Other == nil {
 		funcs.Other = func(unhandled string) error {
@@ -2599,7 +2656,8 @@ func (t PrimitiveTypeValue) Visit(visitor PrimitiveTypeValueVisitor) error {
 	return errors.New("no variant of PrimitiveTypeValue fits the value")
 }
 
-// PrimitiveTypeValueFuncs is a PrimitiveTypeValueVisitor built from optional per-variant functions.
+// PrimitiveTypeValueFuncs implements PrimitiveTypeValueVisitor with an optional function for each
+// variant.
 type PrimitiveTypeValueFuncs struct {
 	BooleanTypeValue         func(BooleanTypeValue) error
 	IntegerTypeValue         func(IntegerTypeValue) error
@@ -2618,8 +2676,9 @@ type PrimitiveTypeValueFuncs struct {
 	FixedTypeValue           func(FixedTypeValue) error
 	BinaryTypeValue          func(BinaryTypeValue) error
 
-	// Other is called with the name of any variant that has no function. If it is nil, that variant is a 400 error,
-	// unless another scalar variant has a function and holds the value exactly.
+	// Other is called with the name of any variant that has no function. If it is nil, such a
+	// variant causes a 400 error, unless another scalar variant has a function and can represent
+	// the value exactly.
 	Other func(variant string) error
 }
 
@@ -2714,7 +2773,7 @@ func (t *PrimitiveTypeValue) UnmarshalJSON(text []byte) error {
 	return t.union.UnmarshalJSON(text)
 }
 
-// AsIdReference decodes the union as a IdReference. It returns an error for any other variant.
+// AsIdReference returns the union's IdReference variant, or an error if it holds another.
 func (t Reference) AsIdReference() (value IdReference, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of Reference", 0); err != nil {
 		return value, err
@@ -2728,7 +2787,7 @@ func (t *Reference) FromIdReference(value IdReference) error {
 	return codec.From(&t.union, value, "type", "reference")
 }
 
-// AsNamedReference decodes the union as a NamedReference. It returns an error for any other variant.
+// AsNamedReference returns the union's NamedReference variant, or an error if it holds another.
 func (t Reference) AsNamedReference() (value NamedReference, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of Reference", 1); err != nil {
 		return value, err
@@ -2742,14 +2801,15 @@ func (t *Reference) FromNamedReference(value NamedReference) error {
 	return codec.From(&t.union, value, "type", "reference")
 }
 
-// ReferenceVisitor has a method for each variant of Reference. If a new spec adds a
-// variant, the compiler reports each implementation that lacks its method.
+// ReferenceVisitor has a method for each variant of Reference. If a spec update adds a variant, the
+// compiler reports each implementation that lacks its method.
 type ReferenceVisitor interface {
 	VisitIdReference(IdReference) error
 	VisitNamedReference(NamedReference) error
 }
 
-// Visit calls the visitor's method for the variant that fits best, and returns its error.
+// Visit calls the visitor's method for the variant that best matches the value, and returns its
+// error.
 func (t Reference) Visit(visitor ReferenceVisitor) error {
 	for _, variant := range exactChecker.RankVariants(t.union, "variants of Reference") {
 		switch variant {
@@ -2766,12 +2826,13 @@ func (t Reference) Visit(visitor ReferenceVisitor) error {
 	return errors.New("no variant of Reference fits the value")
 }
 
-// ReferenceFuncs is a ReferenceVisitor built from optional per-variant functions.
+// ReferenceFuncs implements ReferenceVisitor with an optional function for each variant.
 type ReferenceFuncs struct {
 	IdReference    func(IdReference) error
 	NamedReference func(NamedReference) error
 
-	// Other is called with the name of any variant that has no function. If it is nil, that variant is a 400 error.
+	// Other is called with the name of any variant that has no function. If it is nil, such a
+	// variant causes a 400 error.
 	Other func(variant string) error
 }
 
@@ -2796,7 +2857,7 @@ func (t *Reference) UnmarshalJSON(text []byte) error {
 	return t.union.UnmarshalJSON(text)
 }
 
-// AsScanReport decodes the union as a ScanReport. It returns an error for any other variant.
+// AsScanReport returns the union's ScanReport variant, or an error if it holds another.
 func (t ReportMetricsRequest) AsScanReport() (value ScanReport, err error) {
 	if t.union, err = codec.WithChangedFields(t.union, &t); err != nil {
 		return value, err
@@ -2817,7 +2878,7 @@ func (t *ReportMetricsRequest) FromScanReport(value ScanReport) error {
 	return codec.FromWithFields(t, &t.union, value, "")
 }
 
-// AsCommitReport decodes the union as a CommitReport. It returns an error for any other variant.
+// AsCommitReport returns the union's CommitReport variant, or an error if it holds another.
 func (t ReportMetricsRequest) AsCommitReport() (value CommitReport, err error) {
 	if t.union, err = codec.WithChangedFields(t.union, &t); err != nil {
 		return value, err
@@ -2838,14 +2899,15 @@ func (t *ReportMetricsRequest) FromCommitReport(value CommitReport) error {
 	return codec.FromWithFields(t, &t.union, value, "")
 }
 
-// ReportMetricsRequestVisitor has a method for each variant of ReportMetricsRequest. If a new spec adds a
-// variant, the compiler reports each implementation that lacks its method.
+// ReportMetricsRequestVisitor has a method for each variant of ReportMetricsRequest. If a spec
+// update adds a variant, the compiler reports each implementation that lacks its method.
 type ReportMetricsRequestVisitor interface {
 	VisitScanReport(ScanReport) error
 	VisitCommitReport(CommitReport) error
 }
 
-// Visit calls the visitor's method for the variant that fits best, and returns its error.
+// Visit calls the visitor's method for the variant that best matches the value, and returns its
+// error.
 func (t ReportMetricsRequest) Visit(visitor ReportMetricsRequestVisitor) error {
 	stored := t.union
 	var err error
@@ -2867,12 +2929,14 @@ func (t ReportMetricsRequest) Visit(visitor ReportMetricsRequestVisitor) error {
 	return errors.New("no variant of ReportMetricsRequest fits the value")
 }
 
-// ReportMetricsRequestFuncs is a ReportMetricsRequestVisitor built from optional per-variant functions.
+// ReportMetricsRequestFuncs implements ReportMetricsRequestVisitor with an optional function for
+// each variant.
 type ReportMetricsRequestFuncs struct {
 	ScanReport   func(ScanReport) error
 	CommitReport func(CommitReport) error
 
-	// Other is called with the name of any variant that has no function. If it is nil, that variant is a 400 error.
+	// Other is called with the name of any variant that has no function. If it is nil, such a
+	// variant causes a 400 error.
 	Other func(variant string) error
 }
 
@@ -2898,7 +2962,7 @@ func (t *ReportMetricsRequest) UnmarshalJSON(text []byte) error {
 	return codec.UnmarshalWithFields(text, &t.union, t)
 }
 
-// AsTermReference decodes the union as a TermReference. It returns an error for any other variant.
+// AsTermReference returns the union's TermReference variant, or an error if it holds another.
 func (t Term) AsTermReference() (value TermReference, err error) {
 	return codec.As[TermReference](t.union,
 		codec.Variant{Types: codec.JSONString})
@@ -2909,7 +2973,7 @@ func (t *Term) FromTermReference(value TermReference) error {
 	return codec.From(&t.union, value, "")
 }
 
-// AsTransformTerm decodes the union as a TransformTerm. It returns an error for any other variant.
+// AsTransformTerm returns the union's TransformTerm variant, or an error if it holds another.
 func (t Term) AsTransformTerm() (value TransformTerm, err error) {
 	return codec.As[TransformTerm](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"transform"}, Required: []string{"type"}})
@@ -2920,14 +2984,15 @@ func (t *Term) FromTransformTerm(value TransformTerm) error {
 	return codec.From(&t.union, value, "type", "transform")
 }
 
-// TermVisitor has a method for each variant of Term. If a new spec adds a
-// variant, the compiler reports each implementation that lacks its method.
+// TermVisitor has a method for each variant of Term. If a spec update adds a variant, the compiler
+// reports each implementation that lacks its method.
 type TermVisitor interface {
 	VisitTermReference(TermReference) error
 	VisitTransformTerm(TransformTerm) error
 }
 
-// Visit calls the visitor's method for the variant that fits best, and returns its error.
+// Visit calls the visitor's method for the variant that best matches the value, and returns its
+// error.
 func (t Term) Visit(visitor TermVisitor) error {
 	if value, err := t.AsTermReference(); err == nil {
 		return visitor.VisitTermReference(value)
@@ -2938,12 +3003,13 @@ func (t Term) Visit(visitor TermVisitor) error {
 	return errors.New("no variant of Term fits the value")
 }
 
-// TermFuncs is a TermVisitor built from optional per-variant functions.
+// TermFuncs implements TermVisitor with an optional function for each variant.
 type TermFuncs struct {
 	TermReference func(TermReference) error
 	TransformTerm func(TransformTerm) error
 
-	// Other is called with the name of any variant that has no function. If it is nil, that variant is a 400 error.
+	// Other is called with the name of any variant that has no function. If it is nil, such a
+	// variant causes a 400 error.
 	Other func(variant string) error
 }
 
@@ -2968,7 +3034,7 @@ func (t *Term) UnmarshalJSON(text []byte) error {
 	return t.union.UnmarshalJSON(text)
 }
 
-// AsLiteral decodes the union as a Literal. It returns an error for any other variant.
+// AsLiteral returns the union's Literal variant, or an error if it holds another.
 func (t ValueExpression) AsLiteral() (value Literal, err error) {
 	return codec.As[Literal](t.union,
 		codec.Variant{Types: codec.JSONBoolean},
@@ -2983,7 +3049,7 @@ func (t *ValueExpression) FromLiteral(value Literal) error {
 	return codec.From(&t.union, value, "")
 }
 
-// AsReference decodes the union as a Reference. It returns an error for any other variant.
+// AsReference returns the union's Reference variant, or an error if it holds another.
 func (t ValueExpression) AsReference() (value Reference, err error) {
 	return codec.As[Reference](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"reference"}, Required: []string{"type"}})
@@ -2994,7 +3060,7 @@ func (t *ValueExpression) FromReference(value Reference) error {
 	return codec.From(&t.union, value, "type", "reference")
 }
 
-// AsApply decodes the union as a Apply. It returns an error for any other variant.
+// AsApply returns the union's Apply variant, or an error if it holds another.
 func (t ValueExpression) AsApply() (value Apply, err error) {
 	return codec.As[Apply](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"apply"}, Required: []string{"type"}})
@@ -3005,7 +3071,7 @@ func (t *ValueExpression) FromApply(value Apply) error {
 	return codec.From(&t.union, value, "type", "apply")
 }
 
-// ValueExpressionVisitor has a method for each variant of ValueExpression. If a new spec adds a
+// ValueExpressionVisitor has a method for each variant of ValueExpression. If a spec update adds a
 // variant, the compiler reports each implementation that lacks its method.
 type ValueExpressionVisitor interface {
 	VisitLiteral(Literal) error
@@ -3013,7 +3079,8 @@ type ValueExpressionVisitor interface {
 	VisitApply(Apply) error
 }
 
-// Visit calls the visitor's method for the variant that fits best, and returns its error.
+// Visit calls the visitor's method for the variant that best matches the value, and returns its
+// error.
 func (t ValueExpression) Visit(visitor ValueExpressionVisitor) error {
 	if value, err := t.AsLiteral(); err == nil {
 		return visitor.VisitLiteral(value)
@@ -3027,13 +3094,15 @@ func (t ValueExpression) Visit(visitor ValueExpressionVisitor) error {
 	return errors.New("no variant of ValueExpression fits the value")
 }
 
-// ValueExpressionFuncs is a ValueExpressionVisitor built from optional per-variant functions.
+// ValueExpressionFuncs implements ValueExpressionVisitor with an optional function for each
+// variant.
 type ValueExpressionFuncs struct {
 	Literal   func(Literal) error
 	Reference func(Reference) error
 	Apply     func(Apply) error
 
-	// Other is called with the name of any variant that has no function. If it is nil, that variant is a 400 error.
+	// Other is called with the name of any variant that has no function. If it is nil, such a
+	// variant causes a 400 error.
 	Other func(variant string) error
 }
 

@@ -416,7 +416,7 @@ var (
 	}
 )
 
-// Operations lists the operations in the order of the functions in API.
+// Operations lists the operations in the same order as the fields of API.
 var Operations = []*runtime.Operation{
 	OperationGetConfig,
 	OperationGetToken,

@@ -1,6 +1,7 @@
 package generator_test
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -151,9 +152,9 @@ func TestDocComments(t *testing.T) {
 		{
 			from:      generator.FromSpec,
 			operation: "// PROSE.\n// PUT /books/{id}\n// Takes no idempotency key, so a retry runs it again.\n//\n// Deprecated: the spec marks it as deprecated.",
-			schema:    "// Book PROSE",
-			field:     "// Author Example: PROSE",
-			old:       "// Old PROSE\n// Deprecated: the spec marks it as deprecated.",
+			schema:    "// Book represents the Book schema.\n//\n// PROSE.",
+			field:     "// Example: PROSE",
+			old:       "// PROSE.\n//\n// Deprecated: the spec marks it as deprecated.",
 		},
 	} {
 		t.Run(string(c.from), func(t *testing.T) {
@@ -173,6 +174,74 @@ func TestDocComments(t *testing.T) {
 				t.Errorf("the code contains prose of the spec: %q", survivors)
 			}
 		})
+	}
+}
+
+// orders has a type in each place that a comment can name.
+const orders = `openapi: 3.1.0
+info: {title: Orders, version: '1'}
+paths:
+  /orders:
+    post:
+      operationId: createOrder
+      description: "deprecated: only\r\nin words\r\n\r\nMore."
+      requestBody: {content: {application/json: {schema: {type: object, properties: {id: {$ref: '#/components/schemas/API'}}}}}}
+      responses:
+        200: {description: ok, content: {application/json: {schema: {$ref: '#/components/schemas/order'}}}}
+components:
+  schemas:
+    API: {type: string, deprecated: true, description: An old ID}
+    order:
+      type: object
+      description: 'Deprecated: only in words'
+      properties:
+        status: {type: string, enum: [open, paid], default: open}
+        payer: {oneOf: [{type: string}, {type: object, properties: {name: {type: string}}}]}
+        lines:
+          type: array
+          items:
+            type: object
+            properties:
+              note: {type: string, description: "A note.\nDeprecated: the spec marks it as deprecated."}
+              sku: {type: string, deprecated: true}
+              tags:
+                type: array
+                items: {type: string}
+                example: [a tag that is long enough, to push the example past the limit, together with the others]
+`
+
+func TestCommentsNameTheirSchema(t *testing.T) {
+	t.Parallel()
+	for models, types := range map[int]map[string]string{
+		1: {
+			"type Order_Payer ": `// Order_Payer represents the "payer" property of Order.`,
+			"type OrderPayer0 ": `// OrderPayer0 represents a variant of the "payer" property of Order.`,
+		},
+		2: {
+			"type OrderPayerString ": "// OrderPayerString represents a variant of OrderPayer.",
+			"type OrderLinesItem ":   `// OrderLinesItem represents an element of the "lines" property of Order.`,
+		},
+	} {
+		c := generator.DefaultConfig()
+		c.Models = models
+		text := generateCode(t, []byte(orders), c)
+		maps.Copy(types, map[string]string{
+			"type Order ":              "// Order represents the order schema.\n//\n// (Deprecated) only in words.",
+			"type APISchema ":          "// APISchema represents the API schema.\n//\n// An old ID.\n//\n// Deprecated: the spec marks it as deprecated.",
+			"type CreateOrderRequest ": "// CreateOrderRequest represents the request body of createOrder.",
+			"const (":                  "// Possible values of OrderStatus.",
+			"Status ":                  `// Status defaults to "open".`,
+			"Note ":                    "// A note.\n// (Deprecated) the spec marks it as deprecated.",
+			"Sku ":                     "// Deprecated: the spec marks it as deprecated.",
+			"CreateOrder func":         "// (Deprecated) only in words.\n// POST /orders\n// Takes no idempotency key, so a retry runs it again.",
+			"Tags ": "// Example:\n//\n//\t[\n//\t  \"a tag that is long enough\",\n//\t  \"to push the example past the limit\",\n" +
+				"//\t  \"together with the others\"\n//\t]",
+		})
+		for begin, want := range types {
+			if diff := cmp.Diff(want, commentAbove(t, text, begin)); diff != "" {
+				t.Errorf("models %d: comment of %s (-want +got)\n%s", models, begin, diff)
+			}
+		}
 	}
 }
 

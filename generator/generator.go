@@ -206,7 +206,7 @@ func (a *Analysis) renderWithoutLegacyNames() ([]emit.File, error) {
 	for {
 		files, err := emit.Render(a.Repaired, a.Plan, emit.Options{
 			Package: a.config.Package, RuntimeImport: a.config.Runtime, Router: a.config.Router, Idiomatic: a.config.Models == 2,
-			IsIceberg: a.isIceberg,
+			IsIceberg: a.isIceberg, Summarized: !a.config.usesDescriptions(), Original: a.Read,
 		})
 		if err == nil {
 			err = checkTypes(files)
@@ -260,10 +260,12 @@ func Check(spec []byte, c Config) ([]emit.StaleFile, error) {
 	return a.FindStale(files)
 }
 
+func (c Config) usesDescriptions() bool { return c.DocComments == FromSpec || c.DocComments == "" }
+
 // replaceDescriptions replaces the spec's descriptions, which oapi-codegen turns into doc comments,
 // with the text that Config.DocComments selects.
 func (c Config) replaceDescriptions(d *document.Document) error {
-	if c.DocComments == FromSpec || c.DocComments == "" {
+	if c.usesDescriptions() {
 		return nil
 	}
 	d.RemoveProse()
@@ -284,7 +286,7 @@ func (c Config) replaceDescriptions(d *document.Document) error {
 	}
 	d.WalkStructure(func(_ document.Pointer, n *document.Node) {
 		if text := summaries.Parameters[n.Get("name").Str()]; text != "" && n.Has("in") {
-			n.Set("description", document.NewString(n.Get("name").Str()+" "+text))
+			n.Set("description", document.NewString(text))
 		}
 	})
 	for name, schema := range d.Root.At("components", "schemas").Members() {

@@ -6,7 +6,7 @@
 //	handlers.tmpl       handlers.gen.go: one handler per operation
 //	operations.tmpl     operations.gen.go: the guard's operations table, and the routes
 //	shapes.tmpl         shapes.gen.go: validation rules for bodies and parameters
-//	table.tmpl          operations.gen.go for the router "none", which gets no other file
+//	table.tmpl          operations.gen.go with "router: none", which generates no other file
 //	runtime_table.tmpl  runtime/iceberg_operations.gen.go in this repository
 //
 // Two more define fragments that the others share:
@@ -20,6 +20,8 @@
 //	oapi/object.tmpl        the JSON methods of objects with additional properties
 //	oapi/union.tmpl         the methods of unions
 //	oapi/union-object.tmpl  the JSON methods of unions with additional properties
+//
+// Write a comment paragraph that includes a name on one line; package emit wraps it.
 //
 // Programs pass these file names to [Text], so they must not change.
 package templates

@@ -2,32 +2,29 @@ package emit
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/onceberg/onceberg/generator/internal/godoc"
 	"github.com/onceberg/onceberg/internal/iceberg"
 )
 
 // DocComment returns the doc comment for the operation's field in API, covering its summary, route,
 // key and errors.
 func (o operation) DocComment() string {
-	var lines []string
+	var summary string
 	if o.Summary != "" {
 		first, size := utf8.DecodeRuneInString(o.Summary)
-		lines = append(lines, string(unicode.ToUpper(first))+strings.TrimSuffix(o.Summary[size:], ".")+".")
+		summary = godoc.FromMarkdown(string(unicode.ToUpper(first)) + o.Summary[size:])
 	}
-	lines = append(lines, o.Method+" "+o.Path, o.keyUsage())
+	lines := []string{o.Method + " " + o.Path, o.keyUsage()}
 	if len(o.Results) > 1 {
 		lines = append(lines, "The result is one of "+strings.Join(o.Results, ", ")+", or a pointer to it.")
 	}
 	lines = append(lines, o.expectedErrors()...)
-	if o.Deprecation != "" {
-		lines = append(lines, "", o.Deprecation)
-	}
-	return comment(lines)
+	return withDeprecation(summary+"// "+strings.Join(lines, "\n// ")+"\n", o.IsDeprecated)
 }
 
 // keyUsage returns the comment line that says whether the operation takes an idempotency key.
@@ -68,23 +65,21 @@ func (d templateData) HasContracts() bool {
 }
 
 // DocComment returns the doc comment for an input field, or "" if the spec has no description.
-func (f field) DocComment() string {
-	// Go source must not contain a byte order mark or NUL.
-	text := strings.Map(func(r rune) rune {
-		if r != '\n' && !unicode.IsPrint(r) {
-			return ' '
-		}
-		return r
-	}, f.Description)
-	if text = strings.TrimSpace(text); text == "" {
-		return ""
-	}
-	return comment(strings.Split(text, "\n"))
+func (f field) DocComment(summarized bool) string {
+	return godoc.FromMarkdown(describe(f.Name, f.Description, summarized))
 }
 
-// buildConstraint matches a comment line that gofmt would turn into a build constraint.
-var buildConstraint = regexp.MustCompile(`(?m)^// +\+build`)
+// deprecationReason is the text of every deprecation notice.
+const deprecationReason = "the spec marks it as deprecated."
 
-func comment(lines []string) string {
-	return buildConstraint.ReplaceAllString("// "+strings.Join(lines, "\n// ")+"\n", `// "+build"`)
+// withDeprecation adds a deprecation notice to a comment. Tools only recognize it as a paragraph of
+// its own.
+func withDeprecation(comment string, isDeprecated bool) string {
+	if !isDeprecated {
+		return comment
+	}
+	if comment != "" {
+		comment += "//\n"
+	}
+	return comment + "// Deprecated: " + deprecationReason + "\n"
 }

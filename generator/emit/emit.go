@@ -27,6 +27,12 @@ type Options struct {
 	// IsIceberg enables Iceberg's name checks even if Plan.IsIceberg is false, which happens when
 	// the operations that identify the spec were removed before planning.
 	IsIceberg bool
+	// Summarized is true if the spec's own descriptions were removed. Any that took their place
+	// complete a sentence that starts with the Go name, and the other types get no comment.
+	Summarized bool
+	// Original is the spec before its repairs, so that comments can use its schema names. It may be
+	// nil.
+	Original *document.Document
 }
 
 // File is a generated file.
@@ -41,7 +47,7 @@ func Render(d *document.Document, p *plan.Plan, opts Options) ([]File, error) {
 	if opts.Router == setting.RouterNone {
 		return renderTable(d, p, opts)
 	}
-	models, operations, err := renderModels(d, p, opts.Idiomatic)
+	models, operations, err := renderModels(d, p, opts)
 	if err != nil {
 		return nil, err
 	}

@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/onceberg/onceberg/generator/internal/godoc"
 	"github.com/onceberg/onceberg/generator/internal/header"
 )
 
@@ -50,7 +51,8 @@ func buildFiles(bodies map[string]string, data templateData) ([]File, error) {
 	return files, nil
 }
 
-// buildFile prepends the header, package clause and imports to body, and formats the result.
+// buildFile prepends the header, package clause and imports to body, formats the result and wraps
+// its comments.
 func buildFile(name, body string, data templateData) ([]byte, error) {
 	used, err := usedImports(name, body, possibleImports(data.Options))
 	if err != nil {
@@ -65,7 +67,9 @@ func buildFile(name, body string, data templateData) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the generated code is not valid Go: %w", err)
 	}
-	return text, nil
+	// Tools only recognize the header on a single line.
+	firstLine, rest, _ := strings.Cut(string(text), "\n")
+	return []byte(firstLine + "\n" + godoc.Wrap(rest)), nil
 }
 
 // usedImports returns the entries of candidates, a map from package name to import path, that body

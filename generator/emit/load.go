@@ -39,7 +39,7 @@ func convert(d *document.Document, keyHeader string, typedErrors map[string][]pl
 	spec.RemoveUnusedComponents()
 	spec.WalkSchemas(func(_ document.Pointer, n *document.Node) { keepTypeKeywords(n) })
 	markUint8Lists(spec)
-	addDeprecationReasons(spec)
+	addDeprecationReasons(spec, deprecationReason)
 	loaded, err := openapi3.NewLoader().LoadFromData(spec.Root.JSON())
 	if err != nil {
 		return nil, &document.Error{File: d.File, Problem: "kin-openapi cannot read the spec: " + err.Error()}
@@ -131,11 +131,11 @@ func pruneContent(holder *document.Node) {
 
 // addDeprecationReasons gives every deprecated object a reason. Otherwise oapi-codegen's doc
 // comment would say that the reason is missing.
-func addDeprecationReasons(d *document.Document) {
-	const reason = "x-deprecated-reason"
+func addDeprecationReasons(d *document.Document, reason string) {
+	const key = "x-deprecated-reason"
 	d.WalkStructure(func(_ document.Pointer, n *document.Node) {
-		if n.Get("deprecated").True() && !n.Has(reason) {
-			n.Set(reason, document.NewString("the spec marks it as deprecated."))
+		if n.Get("deprecated").True() && !n.Has(key) {
+			n.Set(key, document.NewString(reason))
 		}
 	})
 }

@@ -1,6 +1,7 @@
 package emit
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"text/template"
@@ -16,7 +17,8 @@ import (
 )
 
 // renderModels returns the Go source for all schemas, and the operations in plan order.
-func renderModels(d *document.Document, p *plan.Plan, idiomatic bool) (code string, operations []operation, err error) {
+func renderModels(d *document.Document, p *plan.Plan, opts Options) (code string, operations []operation, err error) {
+	idiomatic := opts.Idiomatic
 	d = d.Clone()
 	goNames := operationNames(d, p, idiomatic)
 	taken := takenNames(d, goNames)
@@ -25,6 +27,7 @@ func renderModels(d *document.Document, p *plan.Plan, idiomatic bool) (code stri
 	enums := extractEnums(d)
 	removeUntypedInputs(d, p)
 	addStandInBodies(d, p)
+	addDeprecationReasons(d, deprecationMark)
 	typedErrors := map[string][]plan.ErrorResponse{}
 	if idiomatic { // otherwise their types could take the names of released types
 		for _, op := range p.Operations {
@@ -35,13 +38,17 @@ func renderModels(d *document.Document, p *plan.Plan, idiomatic bool) (code stri
 	if err != nil {
 		return "", nil, err
 	}
+	comments := modelComments{summarized: opts.Summarized}
+	if !opts.Summarized {
+		comments.places = findPlaces(cmp.Or(opts.Original, d), d, spec)
+	}
 	index := map[string]int{}
 	for i, op := range p.Operations {
 		index[oapi.TypeName(op.ID)] = i
 	}
 	operations = make([]operation, len(p.Operations))
 	helpers := template.FuncMap{
-		"union": unions.describe, "declaration": structs.declaration, "getters": fieldGetters,
+		"union": unions.describe, "declaration": structs.declaration, "getters": fieldGetters, "typeComment": comments.ofType,
 		"onlyValue": structs.onlyValue, "constants": func(typeName string) []constant { return enums[typeName] },
 	}
 	code, err = oapi.Generate(spec, helpers, codegenConfiguration(), func(op codegen.OperationDefinition) {
@@ -57,6 +64,10 @@ func renderModels(d *document.Document, p *plan.Plan, idiomatic bool) (code stri
 		operations[i].Successes = successesOf(d, p.Operations[i], op)
 		operations[i].ErrorFuncs = errorFuncs(op, typedErrors[p.Operations[i].ID], taken)
 	})
+	if err != nil {
+		return "", nil, err
+	}
+	code, err = comments.rewrite(code)
 	return code, operations, err
 }
 

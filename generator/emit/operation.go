@@ -18,9 +18,10 @@ type operation struct {
 	plan.Operation
 	// GoName is the name of the operation's field in the API struct.
 	GoName string
-	// Summary is a one-line description, and Deprecation is the deprecation notice. Either may be
-	// empty.
-	Summary, Deprecation string
+	// Summary is the spec's summary, or else the first paragraph of the description. It may be empty.
+	Summary string
+	// IsDeprecated is true if the spec marks the operation as deprecated.
+	IsDeprecated bool
 	// Input lists the input struct's fields: parameters and request bodies.
 	Input []field
 	// Checks are Go statements that validate the inputs that are passed on as text or bytes.
@@ -44,11 +45,11 @@ type operation struct {
 
 // newOperation combines an operation from the plan with oapi-codegen's description of it.
 func newOperation(p plan.Operation, op codegen.OperationDefinition, defaultIsError bool) operation {
-	description, _, _ := strings.Cut(strings.TrimSpace(op.Spec.Description), "\n")
+	description, _, _ := strings.Cut(strings.TrimSpace(strings.ReplaceAll(op.Spec.Description, "\r", "")), "\n\n")
 	o := operation{
 		Operation: p, GoName: op.OperationId,
-		Summary:     strings.Join(strings.Fields(cmp.Or(op.Summary, description)), " "),
-		Deprecation: strings.TrimPrefix(op.DeprecationComment(), "// "),
+		Summary:      cmp.Or(strings.Join(strings.Fields(op.Summary), " "), description),
+		IsDeprecated: op.Spec.Deprecated,
 	}
 	groups := groupBodies(p, op)
 	if len(groups) > 1 {

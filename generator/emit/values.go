@@ -74,16 +74,18 @@ func markRequiredRaw(d *document.Document) {
 	})
 }
 
-// withDefault appends the default to a property's description. The result follows the field name in
-// the doc comment.
+// defaultsTo starts the description of a property that only has a default.
+const defaultsTo = "defaults to "
+
+// withDefault appends the default to a property's description.
 func withDefault(description, value string) string {
-	switch sentence := "defaults to " + inComment(value) + "."; {
+	switch sentence := defaultsTo + inComment(value) + "."; {
 	case description == "":
 		return sentence
 	case strings.Contains(description, sentence):
 		return description
 	default:
-		return strings.TrimSpace(description) + "\nIt " + sentence
+		return strings.TrimSpace(description) + "\n\nIt " + sentence
 	}
 }
 

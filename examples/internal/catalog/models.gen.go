@@ -19,7 +19,7 @@ type AddEncryptionKeyUpdate struct {
 
 type AddEncryptionKeyUpdateAction string
 
-// The values of AddEncryptionKeyUpdateAction.
+// Possible values of AddEncryptionKeyUpdateAction.
 const (
 	AddEncryptionKeyUpdateActionAddEncryptionKey AddEncryptionKeyUpdateAction = "add-encryption-key"
 )
@@ -34,7 +34,7 @@ type AddPartitionSpecUpdate struct {
 
 type AddPartitionSpecUpdateAction string
 
-// The values of AddPartitionSpecUpdateAction.
+// Possible values of AddPartitionSpecUpdateAction.
 const (
 	AddPartitionSpecUpdateActionAddSpec AddPartitionSpecUpdateAction = "add-spec"
 )
@@ -51,7 +51,7 @@ type AddSchemaUpdate struct {
 
 type AddSchemaUpdateAction string
 
-// The values of AddSchemaUpdateAction.
+// Possible values of AddSchemaUpdateAction.
 const (
 	AddSchemaUpdateActionAddSchema AddSchemaUpdateAction = "add-schema"
 )
@@ -67,7 +67,7 @@ type AddSnapshotUpdate struct {
 
 type AddSnapshotUpdateAction string
 
-// The values of AddSnapshotUpdateAction.
+// Possible values of AddSnapshotUpdateAction.
 const (
 	AddSnapshotUpdateActionAddSnapshot AddSnapshotUpdateAction = "add-snapshot"
 )
@@ -82,7 +82,7 @@ type AddSortOrderUpdate struct {
 
 type AddSortOrderUpdateAction string
 
-// The values of AddSortOrderUpdateAction.
+// Possible values of AddSortOrderUpdateAction.
 const (
 	AddSortOrderUpdateActionAddSortOrder AddSortOrderUpdateAction = "add-sort-order"
 )
@@ -97,7 +97,7 @@ type AddViewVersionUpdate struct {
 
 type AddViewVersionUpdateAction string
 
-// The values of AddViewVersionUpdateAction.
+// Possible values of AddViewVersionUpdateAction.
 const (
 	AddViewVersionUpdateActionAddViewVersion AddViewVersionUpdateAction = "add-view-version"
 )
@@ -111,7 +111,7 @@ type AndOrPredicate struct {
 
 type AndOrPredicateType string
 
-// The values of AndOrPredicateType.
+// Possible values of AndOrPredicateType.
 const (
 	AndOrPredicateTypeAnd AndOrPredicateType = "and"
 	AndOrPredicateTypeOr  AndOrPredicateType = "or"
@@ -140,7 +140,7 @@ type ApplyFunctionString = string
 
 type ApplyType string
 
-// The values of ApplyType.
+// Possible values of ApplyType.
 const (
 	ApplyTypeApply ApplyType = "apply"
 )
@@ -153,7 +153,7 @@ type AssertCreate struct {
 
 type AssertCreateType string
 
-// The values of AssertCreateType.
+// Possible values of AssertCreateType.
 const (
 	AssertCreateTypeAssertCreate AssertCreateType = "assert-create"
 )
@@ -166,7 +166,7 @@ type AssertCurrentSchemaID struct {
 
 type AssertCurrentSchemaIDType string
 
-// The values of AssertCurrentSchemaIDType.
+// Possible values of AssertCurrentSchemaIDType.
 const (
 	AssertCurrentSchemaIDTypeAssertCurrentSchemaID AssertCurrentSchemaIDType = "assert-current-schema-id"
 )
@@ -179,7 +179,7 @@ type AssertDefaultSortOrderID struct {
 
 type AssertDefaultSortOrderIDType string
 
-// The values of AssertDefaultSortOrderIDType.
+// Possible values of AssertDefaultSortOrderIDType.
 const (
 	AssertDefaultSortOrderIDTypeAssertDefaultSortOrderID AssertDefaultSortOrderIDType = "assert-default-sort-order-id"
 )
@@ -192,7 +192,7 @@ type AssertDefaultSpecID struct {
 
 type AssertDefaultSpecIDType string
 
-// The values of AssertDefaultSpecIDType.
+// Possible values of AssertDefaultSpecIDType.
 const (
 	AssertDefaultSpecIDTypeAssertDefaultSpecID AssertDefaultSpecIDType = "assert-default-spec-id"
 )
@@ -205,7 +205,7 @@ type AssertLastAssignedFieldID struct {
 
 type AssertLastAssignedFieldIDType string
 
-// The values of AssertLastAssignedFieldIDType.
+// Possible values of AssertLastAssignedFieldIDType.
 const (
 	AssertLastAssignedFieldIDTypeAssertLastAssignedFieldID AssertLastAssignedFieldIDType = "assert-last-assigned-field-id"
 )
@@ -218,12 +218,13 @@ type AssertLastAssignedPartitionID struct {
 
 type AssertLastAssignedPartitionIDType string
 
-// The values of AssertLastAssignedPartitionIDType.
+// Possible values of AssertLastAssignedPartitionIDType.
 const (
 	AssertLastAssignedPartitionIDTypeAssertLastAssignedPartitionID AssertLastAssignedPartitionIDType = "assert-last-assigned-partition-id"
 )
 
-// AssertRefSnapshotID requires that a branch or tag refers to this snapshot, or does not exist if the ID is null.
+// AssertRefSnapshotID requires that a branch or tag refers to this snapshot, or does not exist if
+// the ID is null.
 type AssertRefSnapshotID struct {
 	Ref                  string                     `json:"ref"`
 	SnapshotID           nullable.Nullable[int64]   `json:"snapshot-id"`
@@ -233,7 +234,7 @@ type AssertRefSnapshotID struct {
 
 type AssertRefSnapshotIDType string
 
-// The values of AssertRefSnapshotIDType.
+// Possible values of AssertRefSnapshotIDType.
 const (
 	AssertRefSnapshotIDTypeAssertRefSnapshotID AssertRefSnapshotIDType = "assert-ref-snapshot-id"
 )
@@ -247,7 +248,7 @@ type AssertTableUUID struct {
 
 type AssertTableUUIDType string
 
-// The values of AssertTableUUIDType.
+// Possible values of AssertTableUUIDType.
 const (
 	AssertTableUUIDTypeAssertTableUUID AssertTableUUIDType = "assert-table-uuid"
 )
@@ -261,7 +262,7 @@ type AssertViewUUID struct {
 
 type AssertViewUUIDType string
 
-// The values of AssertViewUUIDType.
+// Possible values of AssertViewUUIDType.
 const (
 	AssertViewUUIDTypeAssertViewUUID AssertViewUUIDType = "assert-view-uuid"
 )
@@ -274,7 +275,7 @@ type AssignUUIDUpdate struct {
 
 type AssignUUIDUpdateAction string
 
-// The values of AssignUUIDUpdateAction.
+// Possible values of AssignUUIDUpdateAction.
 const (
 	AssignUUIDUpdateActionAssignUUID AssignUUIDUpdateAction = "assign-uuid"
 )
@@ -364,7 +365,7 @@ type ComparisonPredicate struct {
 
 type ComparisonPredicateType string
 
-// The values of ComparisonPredicateType.
+// Possible values of ComparisonPredicateType.
 const (
 	ComparisonPredicateTypeEq            ComparisonPredicateType = "eq"
 	ComparisonPredicateTypeGt            ComparisonPredicateType = "gt"
@@ -417,7 +418,7 @@ type CreateNamespaceRequest struct {
 	AdditionalProperties map[string]json.RawMessage `json:"-" models:"2"`
 }
 
-// GetProperties returns Properties, or the default {} if it is absent.
+// GetProperties returns Properties, or its default of {} if it is nil.
 func (t CreateNamespaceRequest) GetProperties() map[string]string {
 	if t.Properties == nil {
 		return codec.Default[map[string]string](`{}`)
@@ -435,7 +436,7 @@ type CreateNamespaceResponse struct {
 	AdditionalProperties map[string]json.RawMessage `json:"-" models:"2"`
 }
 
-// GetProperties returns Properties, or the default {} if it is absent.
+// GetProperties returns Properties, or its default of {} if it is nil.
 func (t CreateNamespaceResponse) GetProperties() map[string]string {
 	if t.Properties == nil {
 		return codec.Default[map[string]string](`{}`)
@@ -477,7 +478,7 @@ type CreateViewRequest struct {
 
 type DataAccess string
 
-// The values of DataAccess.
+// Possible values of DataAccess.
 const (
 	DataAccessRemoteSigning     DataAccess = "remote-signing"
 	DataAccessVendedCredentials DataAccess = "vended-credentials"
@@ -506,7 +507,7 @@ type DataFile struct {
 
 type DataFileContent string
 
-// The values of DataFileContent.
+// Possible values of DataFileContent.
 const (
 	DataFileContentData DataFileContent = "data"
 )
@@ -551,7 +552,7 @@ type EqualityDeleteFile struct {
 
 type EqualityDeleteFileContent string
 
-// The values of EqualityDeleteFileContent.
+// Possible values of EqualityDeleteFileContent.
 const (
 	EqualityDeleteFileContentEqualityDeletes EqualityDeleteFileContent = "equality-deletes"
 )
@@ -580,7 +581,7 @@ type FalseExpression struct {
 
 type FalseExpressionType string
 
-// The values of FalseExpressionType.
+// Possible values of FalseExpressionType.
 const (
 	FalseExpressionTypeFalse FalseExpressionType = "false"
 )
@@ -602,7 +603,7 @@ type FieldName = string
 
 type FileFormat string
 
-// The values of FileFormat.
+// Possible values of FileFormat.
 const (
 	FileFormatAvro    FileFormat = "avro"
 	FileFormatOrc     FileFormat = "orc"
@@ -647,7 +648,7 @@ type FunctionDefinition struct {
 	AdditionalProperties map[string]json.RawMessage  `json:"-" models:"2"`
 }
 
-// GetReturnNullable returns ReturnNullable, or the default true if it is absent.
+// GetReturnNullable returns ReturnNullable, or its default of true if it is nil.
 func (t FunctionDefinition) GetReturnNullable() bool {
 	if t.ReturnNullable == nil {
 		return true
@@ -657,7 +658,7 @@ func (t FunctionDefinition) GetReturnNullable() bool {
 
 type FunctionDefinitionFunctionType string
 
-// The values of FunctionDefinitionFunctionType.
+// Possible values of FunctionDefinitionFunctionType.
 const (
 	FunctionDefinitionFunctionTypeUdf  FunctionDefinitionFunctionType = "udf"
 	FunctionDefinitionFunctionTypeUdtf FunctionDefinitionFunctionType = "udtf"
@@ -681,7 +682,7 @@ type FunctionDefinitionVersion struct {
 	AdditionalProperties map[string]json.RawMessage            `json:"-" models:"2"`
 }
 
-// GetDeterministic returns Deterministic, or the default false if it is absent.
+// GetDeterministic returns Deterministic, or its default of false if it is nil.
 func (t FunctionDefinitionVersion) GetDeterministic() bool {
 	if t.Deterministic == nil {
 		return false
@@ -689,7 +690,7 @@ func (t FunctionDefinitionVersion) GetDeterministic() bool {
 	return *t.Deterministic
 }
 
-// GetOnNullInput returns OnNullInput, or the default "call" if it is absent.
+// GetOnNullInput returns OnNullInput, or its default of "call" if it is nil.
 func (t FunctionDefinitionVersion) GetOnNullInput() FunctionDefinitionVersionOnNullInput {
 	if t.OnNullInput == nil {
 		return "call"
@@ -699,7 +700,7 @@ func (t FunctionDefinitionVersion) GetOnNullInput() FunctionDefinitionVersionOnN
 
 type FunctionDefinitionVersionOnNullInput string
 
-// The values of FunctionDefinitionVersionOnNullInput.
+// Possible values of FunctionDefinitionVersionOnNullInput.
 const (
 	FunctionDefinitionVersionOnNullInputCall       FunctionDefinitionVersionOnNullInput = "call"
 	FunctionDefinitionVersionOnNullInputReturnNull FunctionDefinitionVersionOnNullInput = "return-null"
@@ -719,7 +720,7 @@ type FunctionListType struct {
 
 type FunctionListTypeType string
 
-// The values of FunctionListTypeType.
+// Possible values of FunctionListTypeType.
 const (
 	FunctionListTypeTypeList FunctionListTypeType = "list"
 )
@@ -733,7 +734,7 @@ type FunctionMapType struct {
 
 type FunctionMapTypeType string
 
-// The values of FunctionMapTypeType.
+// Possible values of FunctionMapTypeType.
 const (
 	FunctionMapTypeTypeMap FunctionMapTypeType = "map"
 )
@@ -752,7 +753,7 @@ type FunctionMetadata struct {
 	AdditionalProperties map[string]json.RawMessage `json:"-" models:"2"`
 }
 
-// GetSecure returns Secure, or the default false if it is absent.
+// GetSecure returns Secure, or its default of false if it is nil.
 func (t FunctionMetadata) GetSecure() bool {
 	if t.Secure == nil {
 		return false
@@ -780,7 +781,7 @@ type FunctionSQLRepresentation struct {
 
 type FunctionSQLRepresentationType string
 
-// The values of FunctionSQLRepresentationType.
+// Possible values of FunctionSQLRepresentationType.
 const (
 	FunctionSQLRepresentationTypeSQL FunctionSQLRepresentationType = "sql"
 )
@@ -799,7 +800,7 @@ type FunctionStructType struct {
 
 type FunctionStructTypeType string
 
-// The values of FunctionStructTypeType.
+// Possible values of FunctionStructTypeType.
 const (
 	FunctionStructTypeTypeStruct FunctionStructTypeType = "struct"
 )
@@ -814,7 +815,7 @@ type GetNamespaceResponse struct {
 	AdditionalProperties map[string]json.RawMessage           `json:"-" models:"2"`
 }
 
-// GetProperties returns Properties, or the default {} if it is absent.
+// GetProperties returns Properties, or its default of {} if it is nil.
 func (t GetNamespaceResponse) GetProperties() nullable.Nullable[map[string]string] {
 	if t.Properties == nil {
 		return codec.Default[nullable.Nullable[map[string]string]](`{}`)
@@ -830,7 +831,7 @@ type IDReference struct {
 
 type IDReferenceType string
 
-// The values of IDReferenceType.
+// Possible values of IDReferenceType.
 const (
 	IDReferenceTypeReference IDReferenceType = "reference"
 )
@@ -873,7 +874,7 @@ type ListType struct {
 
 type ListTypeType string
 
-// The values of ListTypeType.
+// Possible values of ListTypeType.
 const (
 	ListTypeTypeList ListTypeType = "list"
 )
@@ -891,7 +892,7 @@ type LiteralObject struct {
 
 type LiteralObjectType string
 
-// The values of LiteralObjectType.
+// Possible values of LiteralObjectType.
 const (
 	LiteralObjectTypeLiteral LiteralObjectType = "literal"
 )
@@ -911,7 +912,7 @@ type LiteralsObject struct {
 
 type LiteralsObjectType string
 
-// The values of LiteralsObjectType.
+// Possible values of LiteralsObjectType.
 const (
 	LiteralsObjectTypeLiterals LiteralsObjectType = "literals"
 )
@@ -928,7 +929,8 @@ type LoadFunctionResult struct {
 	AdditionalProperties map[string]json.RawMessage `json:"-" models:"2"`
 }
 
-// LoadTableResult contains a table's metadata, the path of its metadata file, and the settings to read its data.
+// LoadTableResult contains a table's metadata, the path of its metadata file, and the settings to
+// read its data.
 type LoadTableResult struct {
 	Config map[string]string `json:"config,omitzero"`
 
@@ -942,13 +944,14 @@ type LoadTableResult struct {
 
 type LoadTableSnapshots string
 
-// The values of LoadTableSnapshots.
+// Possible values of LoadTableSnapshots.
 const (
 	LoadTableSnapshotsAll  LoadTableSnapshots = "all"
 	LoadTableSnapshotsRefs LoadTableSnapshots = "refs"
 )
 
-// LoadViewResult contains a view's metadata, the path of its metadata file, and the settings to use the view.
+// LoadViewResult contains a view's metadata, the path of its metadata file, and the settings to use
+// the view.
 type LoadViewResult struct {
 	Config map[string]string `json:"config,omitzero"`
 
@@ -972,7 +975,7 @@ type MapType struct {
 
 type MapTypeType string
 
-// The values of MapTypeType.
+// Possible values of MapTypeType.
 const (
 	MapTypeTypeMap MapTypeType = "map"
 )
@@ -993,7 +996,7 @@ type NamedReference struct {
 
 type NamedReferenceType string
 
-// The values of NamedReferenceType.
+// Possible values of NamedReferenceType.
 const (
 	NamedReferenceTypeReference NamedReferenceType = "reference"
 )
@@ -1009,14 +1012,14 @@ type NotPredicate struct {
 
 type NotPredicateType string
 
-// The values of NotPredicateType.
+// Possible values of NotPredicateType.
 const (
 	NotPredicateTypeNot NotPredicateType = "not"
 )
 
 type NullOrder string
 
-// The values of NullOrder.
+// Possible values of NullOrder.
 const (
 	NullOrderNullsFirst NullOrder = "nulls-first"
 	NullOrderNullsLast  NullOrder = "nulls-last"
@@ -1033,7 +1036,7 @@ type OAuthClientCredentialsRequest struct {
 
 type OAuthClientCredentialsRequestGrantType string
 
-// The values of OAuthClientCredentialsRequestGrantType.
+// Possible values of OAuthClientCredentialsRequestGrantType.
 const (
 	OAuthClientCredentialsRequestGrantTypeClientCredentials OAuthClientCredentialsRequestGrantType = "client_credentials"
 )
@@ -1052,7 +1055,7 @@ type OAuthTokenExchangeRequest struct {
 
 type OAuthTokenExchangeRequestGrantType string
 
-// The values of OAuthTokenExchangeRequestGrantType.
+// Possible values of OAuthTokenExchangeRequestGrantType.
 const (
 	OAuthTokenExchangeRequestGrantTypeUrnIetfParamsOauthGrantTypeTokenExchange OAuthTokenExchangeRequestGrantType = "urn:ietf:params:oauth:grant-type:token-exchange"
 )
@@ -1075,7 +1078,7 @@ type OAuthTokenResponse struct {
 
 type OAuthTokenResponseTokenType string
 
-// The values of OAuthTokenResponseTokenType.
+// Possible values of OAuthTokenResponseTokenType.
 const (
 	OAuthTokenResponseTokenTypeNA     OAuthTokenResponseTokenType = "N_A"
 	OAuthTokenResponseTokenTypeBearer OAuthTokenResponseTokenType = "bearer"
@@ -1109,7 +1112,7 @@ type PartitionStatisticsFile struct {
 
 type PlanStatus string
 
-// The values of PlanStatus.
+// Possible values of PlanStatus.
 const (
 	PlanStatusCancelled PlanStatus = "cancelled"
 	PlanStatusCompleted PlanStatus = "completed"
@@ -1134,7 +1137,7 @@ type PlanTableScanRequest struct {
 	AdditionalProperties map[string]json.RawMessage `json:"-" models:"2"`
 }
 
-// GetCaseSensitive returns CaseSensitive, or the default true if it is absent.
+// GetCaseSensitive returns CaseSensitive, or its default of true if it is nil.
 func (t PlanTableScanRequest) GetCaseSensitive() bool {
 	if t.CaseSensitive == nil {
 		return true
@@ -1142,7 +1145,7 @@ func (t PlanTableScanRequest) GetCaseSensitive() bool {
 	return *t.CaseSensitive
 }
 
-// GetUseSnapshotSchema returns UseSnapshotSchema, or the default false if it is absent.
+// GetUseSnapshotSchema returns UseSnapshotSchema, or its default of false if it is nil.
 func (t PlanTableScanRequest) GetUseSnapshotSchema() bool {
 	if t.UseSnapshotSchema == nil {
 		return false
@@ -1175,7 +1178,7 @@ type PositionDeleteFile struct {
 
 type PositionDeleteFileContent string
 
-// The values of PositionDeleteFileContent.
+// Possible values of PositionDeleteFileContent.
 const (
 	PositionDeleteFileContentPositionDeletes PositionDeleteFileContent = "position-deletes"
 )
@@ -1206,7 +1209,7 @@ type RegisterTableRequest struct {
 	AdditionalProperties map[string]json.RawMessage `json:"-" models:"2"`
 }
 
-// GetOverwrite returns Overwrite, or the default false if it is absent.
+// GetOverwrite returns Overwrite, or its default of false if it is nil.
 func (t RegisterTableRequest) GetOverwrite() bool {
 	if t.Overwrite == nil {
 		return false
@@ -1234,7 +1237,7 @@ type RemoteSignRequest struct {
 
 type RemoteSignRequestMethod string
 
-// The values of RemoteSignRequestMethod.
+// Possible values of RemoteSignRequestMethod.
 const (
 	RemoteSignRequestMethodDelete  RemoteSignRequestMethod = "DELETE"
 	RemoteSignRequestMethodGet     RemoteSignRequestMethod = "GET"
@@ -1265,7 +1268,7 @@ type RemoveEncryptionKeyUpdate struct {
 
 type RemoveEncryptionKeyUpdateAction string
 
-// The values of RemoveEncryptionKeyUpdateAction.
+// Possible values of RemoveEncryptionKeyUpdateAction.
 const (
 	RemoveEncryptionKeyUpdateActionRemoveEncryptionKey RemoveEncryptionKeyUpdateAction = "remove-encryption-key"
 )
@@ -1278,7 +1281,7 @@ type RemovePartitionSpecsUpdate struct {
 
 type RemovePartitionSpecsUpdateAction string
 
-// The values of RemovePartitionSpecsUpdateAction.
+// Possible values of RemovePartitionSpecsUpdateAction.
 const (
 	RemovePartitionSpecsUpdateActionRemovePartitionSpecs RemovePartitionSpecsUpdateAction = "remove-partition-specs"
 )
@@ -1291,7 +1294,7 @@ type RemovePartitionStatisticsUpdate struct {
 
 type RemovePartitionStatisticsUpdateAction string
 
-// The values of RemovePartitionStatisticsUpdateAction.
+// Possible values of RemovePartitionStatisticsUpdateAction.
 const (
 	RemovePartitionStatisticsUpdateActionRemovePartitionStatistics RemovePartitionStatisticsUpdateAction = "remove-partition-statistics"
 )
@@ -1305,7 +1308,7 @@ type RemovePropertiesUpdate struct {
 
 type RemovePropertiesUpdateAction string
 
-// The values of RemovePropertiesUpdateAction.
+// Possible values of RemovePropertiesUpdateAction.
 const (
 	RemovePropertiesUpdateActionRemoveProperties RemovePropertiesUpdateAction = "remove-properties"
 )
@@ -1318,7 +1321,7 @@ type RemoveSchemasUpdate struct {
 
 type RemoveSchemasUpdateAction string
 
-// The values of RemoveSchemasUpdateAction.
+// Possible values of RemoveSchemasUpdateAction.
 const (
 	RemoveSchemasUpdateActionRemoveSchemas RemoveSchemasUpdateAction = "remove-schemas"
 )
@@ -1331,7 +1334,7 @@ type RemoveSnapshotRefUpdate struct {
 
 type RemoveSnapshotRefUpdateAction string
 
-// The values of RemoveSnapshotRefUpdateAction.
+// Possible values of RemoveSnapshotRefUpdateAction.
 const (
 	RemoveSnapshotRefUpdateActionRemoveSnapshotRef RemoveSnapshotRefUpdateAction = "remove-snapshot-ref"
 )
@@ -1344,7 +1347,7 @@ type RemoveSnapshotsUpdate struct {
 
 type RemoveSnapshotsUpdateAction string
 
-// The values of RemoveSnapshotsUpdateAction.
+// Possible values of RemoveSnapshotsUpdateAction.
 const (
 	RemoveSnapshotsUpdateActionRemoveSnapshots RemoveSnapshotsUpdateAction = "remove-snapshots"
 )
@@ -1357,7 +1360,7 @@ type RemoveStatisticsUpdate struct {
 
 type RemoveStatisticsUpdateAction string
 
-// The values of RemoveStatisticsUpdateAction.
+// Possible values of RemoveStatisticsUpdateAction.
 const (
 	RemoveStatisticsUpdateActionRemoveStatistics RemoveStatisticsUpdateAction = "remove-statistics"
 )
@@ -1415,7 +1418,7 @@ type Schema struct {
 
 type SchemaType string
 
-// The values of SchemaType.
+// Possible values of SchemaType.
 const (
 	SchemaTypeStruct SchemaType = "struct"
 )
@@ -1428,7 +1431,7 @@ type SetCurrentSchemaUpdate struct {
 
 type SetCurrentSchemaUpdateAction string
 
-// The values of SetCurrentSchemaUpdateAction.
+// Possible values of SetCurrentSchemaUpdateAction.
 const (
 	SetCurrentSchemaUpdateActionSetCurrentSchema SetCurrentSchemaUpdateAction = "set-current-schema"
 )
@@ -1441,7 +1444,7 @@ type SetCurrentViewVersionUpdate struct {
 
 type SetCurrentViewVersionUpdateAction string
 
-// The values of SetCurrentViewVersionUpdateAction.
+// Possible values of SetCurrentViewVersionUpdateAction.
 const (
 	SetCurrentViewVersionUpdateActionSetCurrentViewVersion SetCurrentViewVersionUpdateAction = "set-current-view-version"
 )
@@ -1454,7 +1457,7 @@ type SetDefaultSortOrderUpdate struct {
 
 type SetDefaultSortOrderUpdateAction string
 
-// The values of SetDefaultSortOrderUpdateAction.
+// Possible values of SetDefaultSortOrderUpdateAction.
 const (
 	SetDefaultSortOrderUpdateActionSetDefaultSortOrder SetDefaultSortOrderUpdateAction = "set-default-sort-order"
 )
@@ -1467,7 +1470,7 @@ type SetDefaultSpecUpdate struct {
 
 type SetDefaultSpecUpdateAction string
 
-// The values of SetDefaultSpecUpdateAction.
+// Possible values of SetDefaultSpecUpdateAction.
 const (
 	SetDefaultSpecUpdateActionSetDefaultSpec SetDefaultSpecUpdateAction = "set-default-spec"
 )
@@ -1480,7 +1483,7 @@ type SetLocationUpdate struct {
 
 type SetLocationUpdateAction string
 
-// The values of SetLocationUpdateAction.
+// Possible values of SetLocationUpdateAction.
 const (
 	SetLocationUpdateActionSetLocation SetLocationUpdateAction = "set-location"
 )
@@ -1493,7 +1496,7 @@ type SetPartitionStatisticsUpdate struct {
 
 type SetPartitionStatisticsUpdateAction string
 
-// The values of SetPartitionStatisticsUpdateAction.
+// Possible values of SetPartitionStatisticsUpdateAction.
 const (
 	SetPartitionStatisticsUpdateActionSetPartitionStatistics SetPartitionStatisticsUpdateAction = "set-partition-statistics"
 )
@@ -1509,7 +1512,7 @@ type SetPredicate struct {
 
 type SetPredicateType string
 
-// The values of SetPredicateType.
+// Possible values of SetPredicateType.
 const (
 	SetPredicateTypeIn    SetPredicateType = "in"
 	SetPredicateTypeNotIn SetPredicateType = "not-in"
@@ -1524,7 +1527,7 @@ type SetPropertiesUpdate struct {
 
 type SetPropertiesUpdateAction string
 
-// The values of SetPropertiesUpdateAction.
+// Possible values of SetPropertiesUpdateAction.
 const (
 	SetPropertiesUpdateActionSetProperties SetPropertiesUpdateAction = "set-properties"
 )
@@ -1543,14 +1546,14 @@ type SetSnapshotRefUpdate struct {
 
 type SetSnapshotRefUpdateAction string
 
-// The values of SetSnapshotRefUpdateAction.
+// Possible values of SetSnapshotRefUpdateAction.
 const (
 	SetSnapshotRefUpdateActionSetSnapshotRef SetSnapshotRefUpdateAction = "set-snapshot-ref"
 )
 
 type SetSnapshotRefUpdateType string
 
-// The values of SetSnapshotRefUpdateType.
+// Possible values of SetSnapshotRefUpdateType.
 const (
 	SetSnapshotRefUpdateTypeBranch SetSnapshotRefUpdateType = "branch"
 	SetSnapshotRefUpdateTypeTag    SetSnapshotRefUpdateType = "tag"
@@ -1568,7 +1571,7 @@ type SetStatisticsUpdate struct {
 
 type SetStatisticsUpdateAction string
 
-// The values of SetStatisticsUpdateAction.
+// Possible values of SetStatisticsUpdateAction.
 const (
 	SetStatisticsUpdateActionSetStatistics SetStatisticsUpdateAction = "set-statistics"
 )
@@ -1594,7 +1597,7 @@ type SnapshotSummary struct {
 
 type SnapshotSummaryOperation string
 
-// The values of SnapshotSummaryOperation.
+// Possible values of SnapshotSummaryOperation.
 const (
 	SnapshotSummaryOperationAppend    SnapshotSummaryOperation = "append"
 	SnapshotSummaryOperationDelete    SnapshotSummaryOperation = "delete"
@@ -1604,7 +1607,7 @@ const (
 
 type SortDirection string
 
-// The values of SortDirection.
+// Possible values of SortDirection.
 const (
 	SortDirectionAsc  SortDirection = "asc"
 	SortDirectionDesc SortDirection = "desc"
@@ -1665,7 +1668,7 @@ type StructType struct {
 
 type StructTypeType string
 
-// The values of StructTypeType.
+// Possible values of StructTypeType.
 const (
 	StructTypeTypeStruct StructTypeType = "struct"
 )
@@ -1719,7 +1722,7 @@ type TimestampTzTypeValue = string
 
 type TokenType string
 
-// The values of TokenType.
+// Possible values of TokenType.
 const (
 	TokenTypeUrnIetfParamsOauthTokenTypeAccessToken  TokenType = "urn:ietf:params:oauth:token-type:access_token"
 	TokenTypeUrnIetfParamsOauthTokenTypeIDToken      TokenType = "urn:ietf:params:oauth:token-type:id_token"
@@ -1742,7 +1745,7 @@ type TransformTerm struct {
 
 type TransformTermType string
 
-// The values of TransformTermType.
+// Possible values of TransformTermType.
 const (
 	TransformTermTypeTransform TransformTermType = "transform"
 )
@@ -1755,7 +1758,7 @@ type TrueExpression struct {
 
 type TrueExpressionType string
 
-// The values of TrueExpressionType.
+// Possible values of TrueExpressionType.
 const (
 	TrueExpressionTypeTrue TrueExpressionType = "true"
 )
@@ -1776,7 +1779,7 @@ type UnaryPredicate struct {
 
 type UnaryPredicateType string
 
-// The values of UnaryPredicateType.
+// Possible values of UnaryPredicateType.
 const (
 	UnaryPredicateTypeIsNan   UnaryPredicateType = "is-nan"
 	UnaryPredicateTypeIsNull  UnaryPredicateType = "is-null"
@@ -1815,7 +1818,7 @@ type UpgradeFormatVersionUpdate struct {
 
 type UpgradeFormatVersionUpdateAction string
 
-// The values of UpgradeFormatVersionUpdateAction.
+// Possible values of UpgradeFormatVersionUpdateAction.
 const (
 	UpgradeFormatVersionUpdateActionUpgradeFormatVersion UpgradeFormatVersionUpdateAction = "upgrade-format-version"
 )
@@ -1832,7 +1835,7 @@ type ValueMap struct {
 
 type VariantType string
 
-// The values of VariantType.
+// Possible values of VariantType.
 const (
 	VariantTypeVariant VariantType = "variant"
 )
@@ -2648,7 +2651,8 @@ func (t ViewVersion) MarshalJSON() ([]byte, error) { return jsoncodec.Marshal(t)
 // UnmarshalJSON collects unknown properties in AdditionalProperties.
 func (t *ViewVersion) UnmarshalJSON(text []byte) error { return codec.Unmarshal(text, t) }
 
-// AsApplyFunctionString decodes the union as a ApplyFunctionString. It returns an error for any other variant.
+// AsApplyFunctionString returns the union's ApplyFunctionString variant, or an error if it holds
+// another.
 func (t ApplyFunction) AsApplyFunctionString() (value ApplyFunctionString, err error) {
 	return codec.As[ApplyFunctionString](t.union,
 		codec.Variant{Types: codec.JSONString})
@@ -2659,7 +2663,8 @@ func (t *ApplyFunction) FromApplyFunctionString(value ApplyFunctionString) error
 	return codec.From(&t.union, value, "")
 }
 
-// AsCatalogObjectIdentifier decodes the union as a CatalogObjectIdentifier. It returns an error for any other variant.
+// AsCatalogObjectIdentifier returns the union's CatalogObjectIdentifier variant, or an error if it
+// holds another.
 func (t ApplyFunction) AsCatalogObjectIdentifier() (value CatalogObjectIdentifier, err error) {
 	return codec.As[CatalogObjectIdentifier](t.union,
 		codec.Variant{Types: codec.JSONArray})
@@ -2670,7 +2675,8 @@ func (t *ApplyFunction) FromCatalogObjectIdentifier(value CatalogObjectIdentifie
 	return codec.From(&t.union, value, "")
 }
 
-// AsApplyFunctionObject decodes the union as a ApplyFunctionObject. It returns an error for any other variant.
+// AsApplyFunctionObject returns the union's ApplyFunctionObject variant, or an error if it holds
+// another.
 func (t ApplyFunction) AsApplyFunctionObject() (value ApplyFunctionObject, err error) {
 	return codec.As[ApplyFunctionObject](t.union,
 		codec.Variant{Types: codec.JSONObject, Required: []string{"identifier"}})
@@ -2681,7 +2687,7 @@ func (t *ApplyFunction) FromApplyFunctionObject(value ApplyFunctionObject) error
 	return codec.From(&t.union, value, "")
 }
 
-// ApplyFunctionVisitor has a method for each variant of ApplyFunction. If a new spec adds a
+// ApplyFunctionVisitor has a method for each variant of ApplyFunction. If a spec update adds a
 // variant, the compiler reports each implementation that lacks its method.
 type ApplyFunctionVisitor interface {
 	VisitApplyFunctionString(ApplyFunctionString) error
@@ -2689,7 +2695,8 @@ type ApplyFunctionVisitor interface {
 	VisitApplyFunctionObject(ApplyFunctionObject) error
 }
 
-// Visit calls the visitor's method for the variant that fits best, and returns its error.
+// Visit calls the visitor's method for the variant that best matches the value, and returns its
+// error.
 func (t ApplyFunction) Visit(visitor ApplyFunctionVisitor) error {
 	if value, err := t.AsApplyFunctionString(); err == nil {
 		return visitor.VisitApplyFunctionString(value)
@@ -2703,13 +2710,14 @@ func (t ApplyFunction) Visit(visitor ApplyFunctionVisitor) error {
 	return errors.New("no variant of ApplyFunction fits the value")
 }
 
-// ApplyFunctionFuncs is a ApplyFunctionVisitor built from optional per-variant functions.
+// ApplyFunctionFuncs implements ApplyFunctionVisitor with an optional function for each variant.
 type ApplyFunctionFuncs struct {
 	ApplyFunctionString     func(ApplyFunctionString) error
 	CatalogObjectIdentifier func(CatalogObjectIdentifier) error
 	ApplyFunctionObject     func(ApplyFunctionObject) error
 
-	// Other is called with the name of any variant that has no function. If it is nil, that variant is a 400 error.
+	// Other is called with the name of any variant that has no function. If it is nil, such a
+	// variant causes a 400 error.
 	Other func(variant string) error
 }
 
@@ -2739,7 +2747,8 @@ func (t *ApplyFunction) UnmarshalJSON(text []byte) error {
 	return t.union.UnmarshalJSON(text)
 }
 
-// AsPositionDeleteFile decodes the union as a PositionDeleteFile. It returns an error for any other variant.
+// AsPositionDeleteFile returns the union's PositionDeleteFile variant, or an error if it holds
+// another.
 func (t DeleteFile) AsPositionDeleteFile() (value PositionDeleteFile, err error) {
 	return codec.As[PositionDeleteFile](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "content", Values: []string{"position-deletes"}, Required: []string{"content"}})
@@ -2750,7 +2759,8 @@ func (t *DeleteFile) FromPositionDeleteFile(value PositionDeleteFile) error {
 	return codec.From(&t.union, value, "content", "position-deletes")
 }
 
-// AsEqualityDeleteFile decodes the union as a EqualityDeleteFile. It returns an error for any other variant.
+// AsEqualityDeleteFile returns the union's EqualityDeleteFile variant, or an error if it holds
+// another.
 func (t DeleteFile) AsEqualityDeleteFile() (value EqualityDeleteFile, err error) {
 	return codec.As[EqualityDeleteFile](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "content", Values: []string{"equality-deletes"}, Required: []string{"content"}})
@@ -2761,7 +2771,7 @@ func (t *DeleteFile) FromEqualityDeleteFile(value EqualityDeleteFile) error {
 	return codec.From(&t.union, value, "content", "equality-deletes")
 }
 
-// Discriminator returns the value of content, which identifies the union's variant.
+// Discriminator returns the "content" property, which identifies the union's variant.
 func (t DeleteFile) Discriminator() (string, error) {
 	return codec.Discriminator(t.union, "content")
 }
@@ -2781,14 +2791,15 @@ func (t DeleteFile) ValueByDiscriminator() (any, error) {
 	return nil, errors.New("unknown discriminator value: " + value)
 }
 
-// DeleteFileVisitor has a method for each variant of DeleteFile. If a new spec adds a
-// variant, the compiler reports each implementation that lacks its method.
+// DeleteFileVisitor has a method for each variant of DeleteFile. If a spec update adds a variant,
+// the compiler reports each implementation that lacks its method.
 type DeleteFileVisitor interface {
 	VisitPositionDeleteFile(PositionDeleteFile) error
 	VisitEqualityDeleteFile(EqualityDeleteFile) error
 }
 
-// Visit calls the visitor's method for the variant that the discriminator names, and returns its error.
+// Visit calls the visitor's method for the variant that the discriminator names, and returns its
+// error.
 func (t DeleteFile) Visit(visitor DeleteFileVisitor) error {
 	value, err := t.Discriminator()
 	if err != nil {
@@ -2803,12 +2814,13 @@ func (t DeleteFile) Visit(visitor DeleteFileVisitor) error {
 	return errors.New("unknown discriminator value: " + value)
 }
 
-// DeleteFileFuncs is a DeleteFileVisitor built from optional per-variant functions.
+// DeleteFileFuncs implements DeleteFileVisitor with an optional function for each variant.
 type DeleteFileFuncs struct {
 	PositionDeleteFile func(PositionDeleteFile) error
 	EqualityDeleteFile func(EqualityDeleteFile) error
 
-	// Other is called with the name of any variant that has no function. If it is nil, that variant is a 400 error.
+	// Other is called with the name of any variant that has no function. If it is nil, such a
+	// variant causes a 400 error.
 	Other func(variant string) error
 }
 
@@ -2833,7 +2845,8 @@ func (t *DeleteFile) UnmarshalJSON(text []byte) error {
 	return t.union.UnmarshalJSON(text)
 }
 
-// AsCompletedPlanningResult decodes the union as a CompletedPlanningResult. It returns an error for any other variant.
+// AsCompletedPlanningResult returns the union's CompletedPlanningResult variant, or an error if it
+// holds another.
 func (t FetchPlanningResult) AsCompletedPlanningResult() (value CompletedPlanningResult, err error) {
 	return codec.As[CompletedPlanningResult](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "status", Values: []string{"completed"}, Required: []string{"status"}})
@@ -2844,7 +2857,8 @@ func (t *FetchPlanningResult) FromCompletedPlanningResult(value CompletedPlannin
 	return codec.From(&t.union, value, "status", "completed")
 }
 
-// AsFailedPlanningResult decodes the union as a FailedPlanningResult. It returns an error for any other variant.
+// AsFailedPlanningResult returns the union's FailedPlanningResult variant, or an error if it holds
+// another.
 func (t FetchPlanningResult) AsFailedPlanningResult() (value FailedPlanningResult, err error) {
 	return codec.As[FailedPlanningResult](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "status", Values: []string{"failed"}, Required: []string{"status"}})
@@ -2855,18 +2869,20 @@ func (t *FetchPlanningResult) FromFailedPlanningResult(value FailedPlanningResul
 	return codec.From(&t.union, value, "status", "failed")
 }
 
-// AsEmptyPlanningResult decodes the union as a EmptyPlanningResult. It returns an error for any other variant.
+// AsEmptyPlanningResult returns the union's EmptyPlanningResult variant, or an error if it holds
+// another.
 func (t FetchPlanningResult) AsEmptyPlanningResult() (value EmptyPlanningResult, err error) {
 	return codec.As[EmptyPlanningResult](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "status", Values: []string{"submitted", "cancelled"}, Required: []string{"status"}})
 }
 
-// FromEmptyPlanningResult sets the union to value, with the discriminator "submitted" if value has none.
+// FromEmptyPlanningResult sets the union to value, with the discriminator "submitted" unless value
+// has its own.
 func (t *FetchPlanningResult) FromEmptyPlanningResult(value EmptyPlanningResult) error {
 	return codec.From(&t.union, value, "status", "submitted", "cancelled")
 }
 
-// Discriminator returns the value of status, which identifies the union's variant.
+// Discriminator returns the "status" property, which identifies the union's variant.
 func (t FetchPlanningResult) Discriminator() (string, error) {
 	return codec.Discriminator(t.union, "status")
 }
@@ -2890,15 +2906,16 @@ func (t FetchPlanningResult) ValueByDiscriminator() (any, error) {
 	return nil, errors.New("unknown discriminator value: " + value)
 }
 
-// FetchPlanningResultVisitor has a method for each variant of FetchPlanningResult. If a new spec adds a
-// variant, the compiler reports each implementation that lacks its method.
+// FetchPlanningResultVisitor has a method for each variant of FetchPlanningResult. If a spec update
+// adds a variant, the compiler reports each implementation that lacks its method.
 type FetchPlanningResultVisitor interface {
 	VisitCompletedPlanningResult(CompletedPlanningResult) error
 	VisitFailedPlanningResult(FailedPlanningResult) error
 	VisitEmptyPlanningResult(EmptyPlanningResult) error
 }
 
-// Visit calls the visitor's method for the variant that the discriminator names, and returns its error.
+// Visit calls the visitor's method for the variant that the discriminator names, and returns its
+// error.
 func (t FetchPlanningResult) Visit(visitor FetchPlanningResultVisitor) error {
 	value, err := t.Discriminator()
 	if err != nil {
@@ -2917,13 +2934,15 @@ func (t FetchPlanningResult) Visit(visitor FetchPlanningResultVisitor) error {
 	return errors.New("unknown discriminator value: " + value)
 }
 
-// FetchPlanningResultFuncs is a FetchPlanningResultVisitor built from optional per-variant functions.
+// FetchPlanningResultFuncs implements FetchPlanningResultVisitor with an optional function for each
+// variant.
 type FetchPlanningResultFuncs struct {
 	CompletedPlanningResult func(CompletedPlanningResult) error
 	FailedPlanningResult    func(FailedPlanningResult) error
 	EmptyPlanningResult     func(EmptyPlanningResult) error
 
-	// Other is called with the name of any variant that has no function. If it is nil, that variant is a 400 error.
+	// Other is called with the name of any variant that has no function. If it is nil, such a
+	// variant causes a 400 error.
 	Other func(variant string) error
 }
 
@@ -2953,7 +2972,7 @@ func (t *FetchPlanningResult) UnmarshalJSON(text []byte) error {
 	return t.union.UnmarshalJSON(text)
 }
 
-// AsValueExpression decodes the union as a ValueExpression. It returns an error for any other variant.
+// AsValueExpression returns the union's ValueExpression variant, or an error if it holds another.
 func (t FunctionArgument) AsValueExpression() (value ValueExpression, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of FunctionArgument", 0); err != nil {
 		return value, err
@@ -2973,7 +2992,7 @@ func (t *FunctionArgument) FromValueExpression(value ValueExpression) error {
 	return codec.From(&t.union, value, "")
 }
 
-// AsPredicate decodes the union as a Predicate. It returns an error for any other variant.
+// AsPredicate returns the union's Predicate variant, or an error if it holds another.
 func (t FunctionArgument) AsPredicate() (value Predicate, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of FunctionArgument", 1); err != nil {
 		return value, err
@@ -2994,14 +3013,15 @@ func (t *FunctionArgument) FromPredicate(value Predicate) error {
 	return codec.From(&t.union, value, "")
 }
 
-// FunctionArgumentVisitor has a method for each variant of FunctionArgument. If a new spec adds a
-// variant, the compiler reports each implementation that lacks its method.
+// FunctionArgumentVisitor has a method for each variant of FunctionArgument. If a spec update adds
+// a variant, the compiler reports each implementation that lacks its method.
 type FunctionArgumentVisitor interface {
 	VisitValueExpression(ValueExpression) error
 	VisitPredicate(Predicate) error
 }
 
-// Visit calls the visitor's method for the variant that fits best, and returns its error.
+// Visit calls the visitor's method for the variant that best matches the value, and returns its
+// error.
 func (t FunctionArgument) Visit(visitor FunctionArgumentVisitor) error {
 	for _, variant := range exactChecker.RankVariants(t.union, "variants of FunctionArgument") {
 		switch variant {
@@ -3018,12 +3038,14 @@ func (t FunctionArgument) Visit(visitor FunctionArgumentVisitor) error {
 	return errors.New("no variant of FunctionArgument fits the value")
 }
 
-// FunctionArgumentFuncs is a FunctionArgumentVisitor built from optional per-variant functions.
+// FunctionArgumentFuncs implements FunctionArgumentVisitor with an optional function for each
+// variant.
 type FunctionArgumentFuncs struct {
 	ValueExpression func(ValueExpression) error
 	Predicate       func(Predicate) error
 
-	// Other is called with the name of any variant that has no function. If it is nil, that variant is a 400 error.
+	// Other is called with the name of any variant that has no function. If it is nil, such a
+	// variant causes a 400 error.
 	Other func(variant string) error
 }
 
@@ -3048,7 +3070,8 @@ func (t *FunctionArgument) UnmarshalJSON(text []byte) error {
 	return t.union.UnmarshalJSON(text)
 }
 
-// AsFunctionDataTypeString decodes the union as a FunctionDataTypeString. It returns an error for any other variant.
+// AsFunctionDataTypeString returns the union's FunctionDataTypeString variant, or an error if it
+// holds another.
 func (t FunctionDataType) AsFunctionDataTypeString() (value FunctionDataTypeString, err error) {
 	return codec.As[FunctionDataTypeString](t.union,
 		codec.Variant{Types: codec.JSONString})
@@ -3059,7 +3082,7 @@ func (t *FunctionDataType) FromFunctionDataTypeString(value FunctionDataTypeStri
 	return codec.From(&t.union, value, "")
 }
 
-// AsFunctionListType decodes the union as a FunctionListType. It returns an error for any other variant.
+// AsFunctionListType returns the union's FunctionListType variant, or an error if it holds another.
 func (t FunctionDataType) AsFunctionListType() (value FunctionListType, err error) {
 	return codec.As[FunctionListType](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"list"}, Required: []string{"type"}})
@@ -3070,7 +3093,7 @@ func (t *FunctionDataType) FromFunctionListType(value FunctionListType) error {
 	return codec.From(&t.union, value, "type", "list")
 }
 
-// AsFunctionMapType decodes the union as a FunctionMapType. It returns an error for any other variant.
+// AsFunctionMapType returns the union's FunctionMapType variant, or an error if it holds another.
 func (t FunctionDataType) AsFunctionMapType() (value FunctionMapType, err error) {
 	return codec.As[FunctionMapType](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"map"}, Required: []string{"type"}})
@@ -3081,7 +3104,8 @@ func (t *FunctionDataType) FromFunctionMapType(value FunctionMapType) error {
 	return codec.From(&t.union, value, "type", "map")
 }
 
-// AsFunctionStructType decodes the union as a FunctionStructType. It returns an error for any other variant.
+// AsFunctionStructType returns the union's FunctionStructType variant, or an error if it holds
+// another.
 func (t FunctionDataType) AsFunctionStructType() (value FunctionStructType, err error) {
 	return codec.As[FunctionStructType](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"struct"}, Required: []string{"type"}})
@@ -3092,8 +3116,8 @@ func (t *FunctionDataType) FromFunctionStructType(value FunctionStructType) erro
 	return codec.From(&t.union, value, "type", "struct")
 }
 
-// FunctionDataTypeVisitor has a method for each variant of FunctionDataType. If a new spec adds a
-// variant, the compiler reports each implementation that lacks its method.
+// FunctionDataTypeVisitor has a method for each variant of FunctionDataType. If a spec update adds
+// a variant, the compiler reports each implementation that lacks its method.
 type FunctionDataTypeVisitor interface {
 	VisitFunctionDataTypeString(FunctionDataTypeString) error
 	VisitFunctionListType(FunctionListType) error
@@ -3101,7 +3125,8 @@ type FunctionDataTypeVisitor interface {
 	VisitFunctionStructType(FunctionStructType) error
 }
 
-// Visit calls the visitor's method for the variant that fits best, and returns its error.
+// Visit calls the visitor's method for the variant that best matches the value, and returns its
+// error.
 func (t FunctionDataType) Visit(visitor FunctionDataTypeVisitor) error {
 	if value, err := t.AsFunctionDataTypeString(); err == nil {
 		return visitor.VisitFunctionDataTypeString(value)
@@ -3118,14 +3143,16 @@ func (t FunctionDataType) Visit(visitor FunctionDataTypeVisitor) error {
 	return errors.New("no variant of FunctionDataType fits the value")
 }
 
-// FunctionDataTypeFuncs is a FunctionDataTypeVisitor built from optional per-variant functions.
+// FunctionDataTypeFuncs implements FunctionDataTypeVisitor with an optional function for each
+// variant.
 type FunctionDataTypeFuncs struct {
 	FunctionDataTypeString func(FunctionDataTypeString) error
 	FunctionListType       func(FunctionListType) error
 	FunctionMapType        func(FunctionMapType) error
 	FunctionStructType     func(FunctionStructType) error
 
-	// Other is called with the name of any variant that has no function. If it is nil, that variant is a 400 error.
+	// Other is called with the name of any variant that has no function. If it is nil, such a
+	// variant causes a 400 error.
 	Other func(variant string) error
 }
 
@@ -3160,7 +3187,8 @@ func (t *FunctionDataType) UnmarshalJSON(text []byte) error {
 	return t.union.UnmarshalJSON(text)
 }
 
-// AsFunctionSQLRepresentation decodes the union as a FunctionSQLRepresentation. It returns an error for any other variant.
+// AsFunctionSQLRepresentation returns the union's FunctionSQLRepresentation variant, or an error if
+// it holds another.
 func (t FunctionRepresentation) AsFunctionSQLRepresentation() (value FunctionSQLRepresentation, err error) {
 	return codec.As[FunctionSQLRepresentation](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"sql"}, Required: []string{"type"}})
@@ -3171,13 +3199,14 @@ func (t *FunctionRepresentation) FromFunctionSQLRepresentation(value FunctionSQL
 	return codec.From(&t.union, value, "type", "sql")
 }
 
-// FunctionRepresentationVisitor has a method for each variant of FunctionRepresentation. If a new spec adds a
-// variant, the compiler reports each implementation that lacks its method.
+// FunctionRepresentationVisitor has a method for each variant of FunctionRepresentation. If a spec
+// update adds a variant, the compiler reports each implementation that lacks its method.
 type FunctionRepresentationVisitor interface {
 	VisitFunctionSQLRepresentation(FunctionSQLRepresentation) error
 }
 
-// Visit calls the visitor's method for the variant that fits best, and returns its error.
+// Visit calls the visitor's method for the variant that best matches the value, and returns its
+// error.
 func (t FunctionRepresentation) Visit(visitor FunctionRepresentationVisitor) error {
 	if value, err := t.AsFunctionSQLRepresentation(); err == nil {
 		return visitor.VisitFunctionSQLRepresentation(value)
@@ -3185,11 +3214,13 @@ func (t FunctionRepresentation) Visit(visitor FunctionRepresentationVisitor) err
 	return errors.New("no variant of FunctionRepresentation fits the value")
 }
 
-// FunctionRepresentationFuncs is a FunctionRepresentationVisitor built from optional per-variant functions.
+// FunctionRepresentationFuncs implements FunctionRepresentationVisitor with an optional function
+// for each variant.
 type FunctionRepresentationFuncs struct {
 	FunctionSQLRepresentation func(FunctionSQLRepresentation) error
 
-	// Other is called with the name of any variant that has no function. If it is nil, that variant is a 400 error.
+	// Other is called with the name of any variant that has no function. If it is nil, such a
+	// variant causes a 400 error.
 	Other func(variant string) error
 }
 
@@ -3209,7 +3240,8 @@ func (t *FunctionRepresentation) UnmarshalJSON(text []byte) error {
 	return t.union.UnmarshalJSON(text)
 }
 
-// AsPrimitiveTypeValue decodes the union as a PrimitiveTypeValue. It returns an error for any other variant.
+// AsPrimitiveTypeValue returns the union's PrimitiveTypeValue variant, or an error if it holds
+// another.
 func (t Literal) AsPrimitiveTypeValue() (value PrimitiveTypeValue, err error) {
 	return codec.As[PrimitiveTypeValue](t.union,
 		codec.Variant{Types: codec.JSONBoolean},
@@ -3223,7 +3255,7 @@ func (t *Literal) FromPrimitiveTypeValue(value PrimitiveTypeValue) error {
 	return codec.From(&t.union, value, "")
 }
 
-// AsLiteralObject decodes the union as a LiteralObject. It returns an error for any other variant.
+// AsLiteralObject returns the union's LiteralObject variant, or an error if it holds another.
 func (t Literal) AsLiteralObject() (value LiteralObject, err error) {
 	return codec.As[LiteralObject](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"literal"}, Required: []string{"type"}})
@@ -3234,14 +3266,15 @@ func (t *Literal) FromLiteralObject(value LiteralObject) error {
 	return codec.From(&t.union, value, "type", "literal")
 }
 
-// LiteralVisitor has a method for each variant of Literal. If a new spec adds a
-// variant, the compiler reports each implementation that lacks its method.
+// LiteralVisitor has a method for each variant of Literal. If a spec update adds a variant, the
+// compiler reports each implementation that lacks its method.
 type LiteralVisitor interface {
 	VisitPrimitiveTypeValue(PrimitiveTypeValue) error
 	VisitLiteralObject(LiteralObject) error
 }
 
-// Visit calls the visitor's method for the variant that fits best, and returns its error.
+// Visit calls the visitor's method for the variant that best matches the value, and returns its
+// error.
 func (t Literal) Visit(visitor LiteralVisitor) error {
 	if value, err := t.AsPrimitiveTypeValue(); err == nil {
 		return visitor.VisitPrimitiveTypeValue(value)
@@ -3252,12 +3285,13 @@ func (t Literal) Visit(visitor LiteralVisitor) error {
 	return errors.New("no variant of Literal fits the value")
 }
 
-// LiteralFuncs is a LiteralVisitor built from optional per-variant functions.
+// LiteralFuncs implements LiteralVisitor with an optional function for each variant.
 type LiteralFuncs struct {
 	PrimitiveTypeValue func(PrimitiveTypeValue) error
 	LiteralObject      func(LiteralObject) error
 
-	// Other is called with the name of any variant that has no function. If it is nil, that variant is a 400 error.
+	// Other is called with the name of any variant that has no function. If it is nil, such a
+	// variant causes a 400 error.
 	Other func(variant string) error
 }
 
@@ -3282,7 +3316,7 @@ func (t *Literal) UnmarshalJSON(text []byte) error {
 	return t.union.UnmarshalJSON(text)
 }
 
-// AsLiteralsList decodes the union as a LiteralsList. It returns an error for any other variant.
+// AsLiteralsList returns the union's LiteralsList variant, or an error if it holds another.
 func (t Literals) AsLiteralsList() (value LiteralsList, err error) {
 	return codec.As[LiteralsList](t.union,
 		codec.Variant{Types: codec.JSONArray})
@@ -3293,7 +3327,7 @@ func (t *Literals) FromLiteralsList(value LiteralsList) error {
 	return codec.From(&t.union, value, "")
 }
 
-// AsLiteralsObject decodes the union as a LiteralsObject. It returns an error for any other variant.
+// AsLiteralsObject returns the union's LiteralsObject variant, or an error if it holds another.
 func (t Literals) AsLiteralsObject() (value LiteralsObject, err error) {
 	return codec.As[LiteralsObject](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"literals"}, Required: []string{"type"}})
@@ -3304,14 +3338,15 @@ func (t *Literals) FromLiteralsObject(value LiteralsObject) error {
 	return codec.From(&t.union, value, "type", "literals")
 }
 
-// LiteralsVisitor has a method for each variant of Literals. If a new spec adds a
-// variant, the compiler reports each implementation that lacks its method.
+// LiteralsVisitor has a method for each variant of Literals. If a spec update adds a variant, the
+// compiler reports each implementation that lacks its method.
 type LiteralsVisitor interface {
 	VisitLiteralsList(LiteralsList) error
 	VisitLiteralsObject(LiteralsObject) error
 }
 
-// Visit calls the visitor's method for the variant that fits best, and returns its error.
+// Visit calls the visitor's method for the variant that best matches the value, and returns its
+// error.
 func (t Literals) Visit(visitor LiteralsVisitor) error {
 	if value, err := t.AsLiteralsList(); err == nil {
 		return visitor.VisitLiteralsList(value)
@@ -3322,12 +3357,13 @@ func (t Literals) Visit(visitor LiteralsVisitor) error {
 	return errors.New("no variant of Literals fits the value")
 }
 
-// LiteralsFuncs is a LiteralsVisitor built from optional per-variant functions.
+// LiteralsFuncs implements LiteralsVisitor with an optional function for each variant.
 type LiteralsFuncs struct {
 	LiteralsList   func(LiteralsList) error
 	LiteralsObject func(LiteralsObject) error
 
-	// Other is called with the name of any variant that has no function. If it is nil, that variant is a 400 error.
+	// Other is called with the name of any variant that has no function. If it is nil, such a
+	// variant causes a 400 error.
 	Other func(variant string) error
 }
 
@@ -3352,7 +3388,7 @@ func (t *Literals) UnmarshalJSON(text []byte) error {
 	return t.union.UnmarshalJSON(text)
 }
 
-// AsCounterResult decodes the union as a CounterResult. It returns an error for any other variant.
+// AsCounterResult returns the union's CounterResult variant, or an error if it holds another.
 func (t MetricResult) AsCounterResult() (value CounterResult, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of MetricResult", 0); err != nil {
 		return value, err
@@ -3366,7 +3402,7 @@ func (t *MetricResult) FromCounterResult(value CounterResult) error {
 	return codec.From(&t.union, value, "")
 }
 
-// AsTimerResult decodes the union as a TimerResult. It returns an error for any other variant.
+// AsTimerResult returns the union's TimerResult variant, or an error if it holds another.
 func (t MetricResult) AsTimerResult() (value TimerResult, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of MetricResult", 1); err != nil {
 		return value, err
@@ -3380,14 +3416,15 @@ func (t *MetricResult) FromTimerResult(value TimerResult) error {
 	return codec.From(&t.union, value, "")
 }
 
-// MetricResultVisitor has a method for each variant of MetricResult. If a new spec adds a
+// MetricResultVisitor has a method for each variant of MetricResult. If a spec update adds a
 // variant, the compiler reports each implementation that lacks its method.
 type MetricResultVisitor interface {
 	VisitCounterResult(CounterResult) error
 	VisitTimerResult(TimerResult) error
 }
 
-// Visit calls the visitor's method for the variant that fits best, and returns its error.
+// Visit calls the visitor's method for the variant that best matches the value, and returns its
+// error.
 func (t MetricResult) Visit(visitor MetricResultVisitor) error {
 	for _, variant := range exactChecker.RankVariants(t.union, "variants of MetricResult") {
 		switch variant {
@@ -3404,12 +3441,13 @@ func (t MetricResult) Visit(visitor MetricResultVisitor) error {
 	return errors.New("no variant of MetricResult fits the value")
 }
 
-// MetricResultFuncs is a MetricResultVisitor built from optional per-variant functions.
+// MetricResultFuncs implements MetricResultVisitor with an optional function for each variant.
 type MetricResultFuncs struct {
 	CounterResult func(CounterResult) error
 	TimerResult   func(TimerResult) error
 
-	// Other is called with the name of any variant that has no function. If it is nil, that variant is a 400 error.
+	// Other is called with the name of any variant that has no function. If it is nil, such a
+	// variant causes a 400 error.
 	Other func(variant string) error
 }
 
@@ -3434,36 +3472,41 @@ func (t *MetricResult) UnmarshalJSON(text []byte) error {
 	return t.union.UnmarshalJSON(text)
 }
 
-// AsOAuthClientCredentialsRequest decodes the union as a OAuthClientCredentialsRequest. It returns an error for any other variant.
+// AsOAuthClientCredentialsRequest returns the union's OAuthClientCredentialsRequest variant, or an
+// error if it holds another.
 func (t OAuthTokenRequest) AsOAuthClientCredentialsRequest() (value OAuthClientCredentialsRequest, err error) {
 	return codec.As[OAuthClientCredentialsRequest](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "grant_type", Values: []string{"client_credentials"}, Required: []string{"grant_type"}})
 }
 
-// FromOAuthClientCredentialsRequest sets the union to value, with the discriminator "client_credentials".
+// FromOAuthClientCredentialsRequest sets the union to value, with the discriminator
+// "client_credentials".
 func (t *OAuthTokenRequest) FromOAuthClientCredentialsRequest(value OAuthClientCredentialsRequest) error {
 	return codec.From(&t.union, value, "grant_type", "client_credentials")
 }
 
-// AsOAuthTokenExchangeRequest decodes the union as a OAuthTokenExchangeRequest. It returns an error for any other variant.
+// AsOAuthTokenExchangeRequest returns the union's OAuthTokenExchangeRequest variant, or an error if
+// it holds another.
 func (t OAuthTokenRequest) AsOAuthTokenExchangeRequest() (value OAuthTokenExchangeRequest, err error) {
 	return codec.As[OAuthTokenExchangeRequest](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "grant_type", Values: []string{"urn:ietf:params:oauth:grant-type:token-exchange"}, Required: []string{"grant_type"}})
 }
 
-// FromOAuthTokenExchangeRequest sets the union to value, with the discriminator "urn:ietf:params:oauth:grant-type:token-exchange".
+// FromOAuthTokenExchangeRequest sets the union to value, with the discriminator
+// "urn:ietf:params:oauth:grant-type:token-exchange".
 func (t *OAuthTokenRequest) FromOAuthTokenExchangeRequest(value OAuthTokenExchangeRequest) error {
 	return codec.From(&t.union, value, "grant_type", "urn:ietf:params:oauth:grant-type:token-exchange")
 }
 
-// OAuthTokenRequestVisitor has a method for each variant of OAuthTokenRequest. If a new spec adds a
-// variant, the compiler reports each implementation that lacks its method.
+// OAuthTokenRequestVisitor has a method for each variant of OAuthTokenRequest. If a spec update
+// adds a variant, the compiler reports each implementation that lacks its method.
 type OAuthTokenRequestVisitor interface {
 	VisitOAuthClientCredentialsRequest(OAuthClientCredentialsRequest) error
 	VisitOAuthTokenExchangeRequest(OAuthTokenExchangeRequest) error
 }
 
-// Visit calls the visitor's method for the variant that fits best, and returns its error.
+// Visit calls the visitor's method for the variant that best matches the value, and returns its
+// error.
 func (t OAuthTokenRequest) Visit(visitor OAuthTokenRequestVisitor) error {
 	if value, err := t.AsOAuthClientCredentialsRequest(); err == nil {
 		return visitor.VisitOAuthClientCredentialsRequest(value)
@@ -3474,12 +3517,14 @@ func (t OAuthTokenRequest) Visit(visitor OAuthTokenRequestVisitor) error {
 	return errors.New("no variant of OAuthTokenRequest fits the value")
 }
 
-// OAuthTokenRequestFuncs is a OAuthTokenRequestVisitor built from optional per-variant functions.
+// OAuthTokenRequestFuncs implements OAuthTokenRequestVisitor with an optional function for each
+// variant.
 type OAuthTokenRequestFuncs struct {
 	OAuthClientCredentialsRequest func(OAuthClientCredentialsRequest) error
 	OAuthTokenExchangeRequest     func(OAuthTokenExchangeRequest) error
 
-	// Other is called with the name of any variant that has no function. If it is nil, that variant is a 400 error.
+	// Other is called with the name of any variant that has no function. If it is nil, such a
+	// variant causes a 400 error.
 	Other func(variant string) error
 }
 
@@ -3504,7 +3549,8 @@ func (t *OAuthTokenRequest) UnmarshalJSON(text []byte) error {
 	return t.union.UnmarshalJSON(text)
 }
 
-// AsCompletedPlanningWithIDResult decodes the union as a CompletedPlanningWithIDResult. It returns an error for any other variant.
+// AsCompletedPlanningWithIDResult returns the union's CompletedPlanningWithIDResult variant, or an
+// error if it holds another.
 func (t PlanTableScanResult) AsCompletedPlanningWithIDResult() (value CompletedPlanningWithIDResult, err error) {
 	return codec.As[CompletedPlanningWithIDResult](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "status", Values: []string{"completed"}, Required: []string{"status"}})
@@ -3515,7 +3561,8 @@ func (t *PlanTableScanResult) FromCompletedPlanningWithIDResult(value CompletedP
 	return codec.From(&t.union, value, "status", "completed")
 }
 
-// AsFailedPlanningResult decodes the union as a FailedPlanningResult. It returns an error for any other variant.
+// AsFailedPlanningResult returns the union's FailedPlanningResult variant, or an error if it holds
+// another.
 func (t PlanTableScanResult) AsFailedPlanningResult() (value FailedPlanningResult, err error) {
 	return codec.As[FailedPlanningResult](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "status", Values: []string{"failed"}, Required: []string{"status"}})
@@ -3526,7 +3573,8 @@ func (t *PlanTableScanResult) FromFailedPlanningResult(value FailedPlanningResul
 	return codec.From(&t.union, value, "status", "failed")
 }
 
-// AsAsyncPlanningResult decodes the union as a AsyncPlanningResult. It returns an error for any other variant.
+// AsAsyncPlanningResult returns the union's AsyncPlanningResult variant, or an error if it holds
+// another.
 func (t PlanTableScanResult) AsAsyncPlanningResult() (value AsyncPlanningResult, err error) {
 	return codec.As[AsyncPlanningResult](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "status", Values: []string{"submitted"}, Required: []string{"status"}})
@@ -3537,7 +3585,8 @@ func (t *PlanTableScanResult) FromAsyncPlanningResult(value AsyncPlanningResult)
 	return codec.From(&t.union, value, "status", "submitted")
 }
 
-// AsEmptyPlanningResult decodes the union as a EmptyPlanningResult. It returns an error for any other variant.
+// AsEmptyPlanningResult returns the union's EmptyPlanningResult variant, or an error if it holds
+// another.
 func (t PlanTableScanResult) AsEmptyPlanningResult() (value EmptyPlanningResult, err error) {
 	return codec.As[EmptyPlanningResult](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "status", Values: []string{"cancelled"}, Required: []string{"status"}})
@@ -3548,7 +3597,7 @@ func (t *PlanTableScanResult) FromEmptyPlanningResult(value EmptyPlanningResult)
 	return codec.From(&t.union, value, "status", "cancelled")
 }
 
-// Discriminator returns the value of status, which identifies the union's variant.
+// Discriminator returns the "status" property, which identifies the union's variant.
 func (t PlanTableScanResult) Discriminator() (string, error) {
 	return codec.Discriminator(t.union, "status")
 }
@@ -3572,8 +3621,8 @@ func (t PlanTableScanResult) ValueByDiscriminator() (any, error) {
 	return nil, errors.New("unknown discriminator value: " + value)
 }
 
-// PlanTableScanResultVisitor has a method for each variant of PlanTableScanResult. If a new spec adds a
-// variant, the compiler reports each implementation that lacks its method.
+// PlanTableScanResultVisitor has a method for each variant of PlanTableScanResult. If a spec update
+// adds a variant, the compiler reports each implementation that lacks its method.
 type PlanTableScanResultVisitor interface {
 	VisitCompletedPlanningWithIDResult(CompletedPlanningWithIDResult) error
 	VisitFailedPlanningResult(FailedPlanningResult) error
@@ -3581,7 +3630,8 @@ type PlanTableScanResultVisitor interface {
 	VisitEmptyPlanningResult(EmptyPlanningResult) error
 }
 
-// Visit calls the visitor's method for the variant that the discriminator names, and returns its error.
+// Visit calls the visitor's method for the variant that the discriminator names, and returns its
+// error.
 func (t PlanTableScanResult) Visit(visitor PlanTableScanResultVisitor) error {
 	value, err := t.Discriminator()
 	if err != nil {
@@ -3600,14 +3650,16 @@ func (t PlanTableScanResult) Visit(visitor PlanTableScanResultVisitor) error {
 	return errors.New("unknown discriminator value: " + value)
 }
 
-// PlanTableScanResultFuncs is a PlanTableScanResultVisitor built from optional per-variant functions.
+// PlanTableScanResultFuncs implements PlanTableScanResultVisitor with an optional function for each
+// variant.
 type PlanTableScanResultFuncs struct {
 	CompletedPlanningWithIDResult func(CompletedPlanningWithIDResult) error
 	FailedPlanningResult          func(FailedPlanningResult) error
 	AsyncPlanningResult           func(AsyncPlanningResult) error
 	EmptyPlanningResult           func(EmptyPlanningResult) error
 
-	// Other is called with the name of any variant that has no function. If it is nil, that variant is a 400 error.
+	// Other is called with the name of any variant that has no function. If it is nil, such a
+	// variant causes a 400 error.
 	Other func(variant string) error
 }
 
@@ -3642,7 +3694,7 @@ func (t *PlanTableScanResult) UnmarshalJSON(text []byte) error {
 	return t.union.UnmarshalJSON(text)
 }
 
-// AsPredicateBoolean decodes the union as a PredicateBoolean. It returns an error for any other variant.
+// AsPredicateBoolean returns the union's PredicateBoolean variant, or an error if it holds another.
 func (t Predicate) AsPredicateBoolean() (value PredicateBoolean, err error) {
 	return codec.As[PredicateBoolean](t.union,
 		codec.Variant{Types: codec.JSONBoolean})
@@ -3653,7 +3705,7 @@ func (t *Predicate) FromPredicateBoolean(value PredicateBoolean) error {
 	return codec.From(&t.union, value, "")
 }
 
-// AsTrueExpression decodes the union as a TrueExpression. It returns an error for any other variant.
+// AsTrueExpression returns the union's TrueExpression variant, or an error if it holds another.
 func (t Predicate) AsTrueExpression() (value TrueExpression, err error) {
 	return codec.As[TrueExpression](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"true"}, Required: []string{"type"}})
@@ -3664,7 +3716,7 @@ func (t *Predicate) FromTrueExpression(value TrueExpression) error {
 	return codec.From(&t.union, value, "type", "true")
 }
 
-// AsFalseExpression decodes the union as a FalseExpression. It returns an error for any other variant.
+// AsFalseExpression returns the union's FalseExpression variant, or an error if it holds another.
 func (t Predicate) AsFalseExpression() (value FalseExpression, err error) {
 	return codec.As[FalseExpression](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"false"}, Required: []string{"type"}})
@@ -3675,7 +3727,7 @@ func (t *Predicate) FromFalseExpression(value FalseExpression) error {
 	return codec.From(&t.union, value, "type", "false")
 }
 
-// AsAndOrPredicate decodes the union as a AndOrPredicate. It returns an error for any other variant.
+// AsAndOrPredicate returns the union's AndOrPredicate variant, or an error if it holds another.
 func (t Predicate) AsAndOrPredicate() (value AndOrPredicate, err error) {
 	return codec.As[AndOrPredicate](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"and", "or"}, Required: []string{"type"}})
@@ -3686,7 +3738,7 @@ func (t *Predicate) FromAndOrPredicate(value AndOrPredicate) error {
 	return codec.From(&t.union, value, "")
 }
 
-// AsNotPredicate decodes the union as a NotPredicate. It returns an error for any other variant.
+// AsNotPredicate returns the union's NotPredicate variant, or an error if it holds another.
 func (t Predicate) AsNotPredicate() (value NotPredicate, err error) {
 	return codec.As[NotPredicate](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"not"}, Required: []string{"type"}})
@@ -3697,7 +3749,7 @@ func (t *Predicate) FromNotPredicate(value NotPredicate) error {
 	return codec.From(&t.union, value, "type", "not")
 }
 
-// AsUnaryPredicate decodes the union as a UnaryPredicate. It returns an error for any other variant.
+// AsUnaryPredicate returns the union's UnaryPredicate variant, or an error if it holds another.
 func (t Predicate) AsUnaryPredicate() (value UnaryPredicate, err error) {
 	return codec.As[UnaryPredicate](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"is-nan", "is-null", "not-nan", "not-null"}, Required: []string{"type"}})
@@ -3708,7 +3760,8 @@ func (t *Predicate) FromUnaryPredicate(value UnaryPredicate) error {
 	return codec.From(&t.union, value, "")
 }
 
-// AsComparisonPredicate decodes the union as a ComparisonPredicate. It returns an error for any other variant.
+// AsComparisonPredicate returns the union's ComparisonPredicate variant, or an error if it holds
+// another.
 func (t Predicate) AsComparisonPredicate() (value ComparisonPredicate, err error) {
 	return codec.As[ComparisonPredicate](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"eq", "gt", "gt-eq", "lt", "lt-eq", "not-eq", "not-starts-with", "starts-with"}, Required: []string{"type"}})
@@ -3719,7 +3772,7 @@ func (t *Predicate) FromComparisonPredicate(value ComparisonPredicate) error {
 	return codec.From(&t.union, value, "")
 }
 
-// AsSetPredicate decodes the union as a SetPredicate. It returns an error for any other variant.
+// AsSetPredicate returns the union's SetPredicate variant, or an error if it holds another.
 func (t Predicate) AsSetPredicate() (value SetPredicate, err error) {
 	return codec.As[SetPredicate](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"in", "not-in"}, Required: []string{"type"}})
@@ -3730,8 +3783,8 @@ func (t *Predicate) FromSetPredicate(value SetPredicate) error {
 	return codec.From(&t.union, value, "")
 }
 
-// PredicateVisitor has a method for each variant of Predicate. If a new spec adds a
-// variant, the compiler reports each implementation that lacks its method.
+// PredicateVisitor has a method for each variant of Predicate. If a spec update adds a variant, the
+// compiler reports each implementation that lacks its method.
 type PredicateVisitor interface {
 	VisitPredicateBoolean(PredicateBoolean) error
 	VisitTrueExpression(TrueExpression) error
@@ -3743,7 +3796,8 @@ type PredicateVisitor interface {
 	VisitSetPredicate(SetPredicate) error
 }
 
-// Visit calls the visitor's method for the variant that fits best, and returns its error.
+// Visit calls the visitor's method for the variant that best matches the value, and returns its
+// error.
 func (t Predicate) Visit(visitor PredicateVisitor) error {
 	if value, err := t.AsPredicateBoolean(); err == nil {
 		return visitor.VisitPredicateBoolean(value)
@@ -3772,7 +3826,7 @@ func (t Predicate) Visit(visitor PredicateVisitor) error {
 	return errors.New("no variant of Predicate fits the value")
 }
 
-// PredicateFuncs is a PredicateVisitor built from optional per-variant functions.
+// PredicateFuncs implements PredicateVisitor with an optional function for each variant.
 type PredicateFuncs struct {
 	PredicateBoolean    func(PredicateBoolean) error
 	TrueExpression      func(TrueExpression) error
@@ -3783,7 +3837,8 @@ type PredicateFuncs struct {
 	ComparisonPredicate func(ComparisonPredicate) error
 	SetPredicate        func(SetPredicate) error
 
-	// Other is called with the name of any variant that has no function. If it is nil, that variant is a 400 error.
+	// Other is called with the name of any variant that has no function. If it is nil, such a
+	// variant causes a 400 error.
 	Other func(variant string) error
 }
 
@@ -3838,7 +3893,7 @@ func (t *Predicate) UnmarshalJSON(text []byte) error {
 	return t.union.UnmarshalJSON(text)
 }
 
-// AsBooleanTypeValue decodes the union as a BooleanTypeValue. It returns an error for any other variant.
+// AsBooleanTypeValue returns the union's BooleanTypeValue variant, or an error if it holds another.
 func (t PrimitiveTypeValue) AsBooleanTypeValue() (value BooleanTypeValue, err error) {
 	return codec.As[BooleanTypeValue](t.union,
 		codec.Variant{Types: codec.JSONBoolean})
@@ -3849,7 +3904,7 @@ func (t *PrimitiveTypeValue) FromBooleanTypeValue(value BooleanTypeValue) error 
 	return codec.From(&t.union, value, "")
 }
 
-// AsIntegerTypeValue decodes the union as a IntegerTypeValue. It returns an error for any other variant.
+// AsIntegerTypeValue returns the union's IntegerTypeValue variant, or an error if it holds another.
 func (t PrimitiveTypeValue) AsIntegerTypeValue() (value IntegerTypeValue, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 0); err != nil {
 		return value, err
@@ -3863,7 +3918,7 @@ func (t *PrimitiveTypeValue) FromIntegerTypeValue(value IntegerTypeValue) error 
 	return codec.From(&t.union, value, "")
 }
 
-// AsLongTypeValue decodes the union as a LongTypeValue. It returns an error for any other variant.
+// AsLongTypeValue returns the union's LongTypeValue variant, or an error if it holds another.
 func (t PrimitiveTypeValue) AsLongTypeValue() (value LongTypeValue, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 1); err != nil {
 		return value, err
@@ -3877,7 +3932,7 @@ func (t *PrimitiveTypeValue) FromLongTypeValue(value LongTypeValue) error {
 	return codec.From(&t.union, value, "")
 }
 
-// AsFloatTypeValue decodes the union as a FloatTypeValue. It returns an error for any other variant.
+// AsFloatTypeValue returns the union's FloatTypeValue variant, or an error if it holds another.
 func (t PrimitiveTypeValue) AsFloatTypeValue() (value FloatTypeValue, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 2); err != nil {
 		return value, err
@@ -3891,7 +3946,7 @@ func (t *PrimitiveTypeValue) FromFloatTypeValue(value FloatTypeValue) error {
 	return codec.From(&t.union, value, "")
 }
 
-// AsDoubleTypeValue decodes the union as a DoubleTypeValue. It returns an error for any other variant.
+// AsDoubleTypeValue returns the union's DoubleTypeValue variant, or an error if it holds another.
 func (t PrimitiveTypeValue) AsDoubleTypeValue() (value DoubleTypeValue, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 3); err != nil {
 		return value, err
@@ -3905,7 +3960,7 @@ func (t *PrimitiveTypeValue) FromDoubleTypeValue(value DoubleTypeValue) error {
 	return codec.From(&t.union, value, "")
 }
 
-// AsDecimalTypeValue decodes the union as a DecimalTypeValue. It returns an error for any other variant.
+// AsDecimalTypeValue returns the union's DecimalTypeValue variant, or an error if it holds another.
 func (t PrimitiveTypeValue) AsDecimalTypeValue() (value DecimalTypeValue, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 4); err != nil {
 		return value, err
@@ -3919,7 +3974,7 @@ func (t *PrimitiveTypeValue) FromDecimalTypeValue(value DecimalTypeValue) error 
 	return codec.From(&t.union, value, "")
 }
 
-// AsStringTypeValue decodes the union as a StringTypeValue. It returns an error for any other variant.
+// AsStringTypeValue returns the union's StringTypeValue variant, or an error if it holds another.
 func (t PrimitiveTypeValue) AsStringTypeValue() (value StringTypeValue, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 5); err != nil {
 		return value, err
@@ -3933,7 +3988,7 @@ func (t *PrimitiveTypeValue) FromStringTypeValue(value StringTypeValue) error {
 	return codec.From(&t.union, value, "")
 }
 
-// AsUUIDTypeValue decodes the union as a UUIDTypeValue. It returns an error for any other variant.
+// AsUUIDTypeValue returns the union's UUIDTypeValue variant, or an error if it holds another.
 func (t PrimitiveTypeValue) AsUUIDTypeValue() (value UUIDTypeValue, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 6); err != nil {
 		return value, err
@@ -3947,7 +4002,7 @@ func (t *PrimitiveTypeValue) FromUUIDTypeValue(value UUIDTypeValue) error {
 	return codec.From(&t.union, value, "")
 }
 
-// AsDateTypeValue decodes the union as a DateTypeValue. It returns an error for any other variant.
+// AsDateTypeValue returns the union's DateTypeValue variant, or an error if it holds another.
 func (t PrimitiveTypeValue) AsDateTypeValue() (value DateTypeValue, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 7); err != nil {
 		return value, err
@@ -3961,7 +4016,7 @@ func (t *PrimitiveTypeValue) FromDateTypeValue(value DateTypeValue) error {
 	return codec.From(&t.union, value, "")
 }
 
-// AsTimeTypeValue decodes the union as a TimeTypeValue. It returns an error for any other variant.
+// AsTimeTypeValue returns the union's TimeTypeValue variant, or an error if it holds another.
 func (t PrimitiveTypeValue) AsTimeTypeValue() (value TimeTypeValue, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 8); err != nil {
 		return value, err
@@ -3975,7 +4030,8 @@ func (t *PrimitiveTypeValue) FromTimeTypeValue(value TimeTypeValue) error {
 	return codec.From(&t.union, value, "")
 }
 
-// AsTimestampTypeValue decodes the union as a TimestampTypeValue. It returns an error for any other variant.
+// AsTimestampTypeValue returns the union's TimestampTypeValue variant, or an error if it holds
+// another.
 func (t PrimitiveTypeValue) AsTimestampTypeValue() (value TimestampTypeValue, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 9); err != nil {
 		return value, err
@@ -3989,7 +4045,8 @@ func (t *PrimitiveTypeValue) FromTimestampTypeValue(value TimestampTypeValue) er
 	return codec.From(&t.union, value, "")
 }
 
-// AsTimestampTzTypeValue decodes the union as a TimestampTzTypeValue. It returns an error for any other variant.
+// AsTimestampTzTypeValue returns the union's TimestampTzTypeValue variant, or an error if it holds
+// another.
 func (t PrimitiveTypeValue) AsTimestampTzTypeValue() (value TimestampTzTypeValue, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 10); err != nil {
 		return value, err
@@ -4003,7 +4060,8 @@ func (t *PrimitiveTypeValue) FromTimestampTzTypeValue(value TimestampTzTypeValue
 	return codec.From(&t.union, value, "")
 }
 
-// AsTimestampNanoTypeValue decodes the union as a TimestampNanoTypeValue. It returns an error for any other variant.
+// AsTimestampNanoTypeValue returns the union's TimestampNanoTypeValue variant, or an error if it
+// holds another.
 func (t PrimitiveTypeValue) AsTimestampNanoTypeValue() (value TimestampNanoTypeValue, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 11); err != nil {
 		return value, err
@@ -4017,7 +4075,8 @@ func (t *PrimitiveTypeValue) FromTimestampNanoTypeValue(value TimestampNanoTypeV
 	return codec.From(&t.union, value, "")
 }
 
-// AsTimestampTzNanoTypeValue decodes the union as a TimestampTzNanoTypeValue. It returns an error for any other variant.
+// AsTimestampTzNanoTypeValue returns the union's TimestampTzNanoTypeValue variant, or an error if
+// it holds another.
 func (t PrimitiveTypeValue) AsTimestampTzNanoTypeValue() (value TimestampTzNanoTypeValue, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 12); err != nil {
 		return value, err
@@ -4031,7 +4090,7 @@ func (t *PrimitiveTypeValue) FromTimestampTzNanoTypeValue(value TimestampTzNanoT
 	return codec.From(&t.union, value, "")
 }
 
-// AsFixedTypeValue decodes the union as a FixedTypeValue. It returns an error for any other variant.
+// AsFixedTypeValue returns the union's FixedTypeValue variant, or an error if it holds another.
 func (t PrimitiveTypeValue) AsFixedTypeValue() (value FixedTypeValue, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 13); err != nil {
 		return value, err
@@ -4045,7 +4104,7 @@ func (t *PrimitiveTypeValue) FromFixedTypeValue(value FixedTypeValue) error {
 	return codec.From(&t.union, value, "")
 }
 
-// AsBinaryTypeValue decodes the union as a BinaryTypeValue. It returns an error for any other variant.
+// AsBinaryTypeValue returns the union's BinaryTypeValue variant, or an error if it holds another.
 func (t PrimitiveTypeValue) AsBinaryTypeValue() (value BinaryTypeValue, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 14); err != nil {
 		return value, err
@@ -4059,8 +4118,8 @@ func (t *PrimitiveTypeValue) FromBinaryTypeValue(value BinaryTypeValue) error {
 	return codec.From(&t.union, value, "")
 }
 
-// PrimitiveTypeValueVisitor has a method for each variant of PrimitiveTypeValue. If a new spec adds a
-// variant, the compiler reports each implementation that lacks its method.
+// PrimitiveTypeValueVisitor has a method for each variant of PrimitiveTypeValue. If a spec update
+// adds a variant, the compiler reports each implementation that lacks its method.
 type PrimitiveTypeValueVisitor interface {
 	VisitBooleanTypeValue(BooleanTypeValue) error
 	VisitIntegerTypeValue(IntegerTypeValue) error
@@ -4080,7 +4139,8 @@ type PrimitiveTypeValueVisitor interface {
 	VisitBinaryTypeValue(BinaryTypeValue) error
 }
 
-// Visit calls the visitor's method for the variant that fits best, and returns its error.
+// Visit calls the visitor's method for the variant that best matches the value, and returns its
+// error.
 func (t PrimitiveTypeValue) Visit(visitor PrimitiveTypeValueVisitor) error {
 	if funcs, ok := codec.CopyFuncs[PrimitiveTypeValueFuncs](visitor); ok && funcs.Other == nil {
 		funcs.Other = func(unhandled string) error {
@@ -4174,7 +4234,8 @@ func (t PrimitiveTypeValue) Visit(visitor PrimitiveTypeValueVisitor) error {
 	return errors.New("no variant of PrimitiveTypeValue fits the value")
 }
 
-// PrimitiveTypeValueFuncs is a PrimitiveTypeValueVisitor built from optional per-variant functions.
+// PrimitiveTypeValueFuncs implements PrimitiveTypeValueVisitor with an optional function for each
+// variant.
 type PrimitiveTypeValueFuncs struct {
 	BooleanTypeValue         func(BooleanTypeValue) error
 	IntegerTypeValue         func(IntegerTypeValue) error
@@ -4193,8 +4254,9 @@ type PrimitiveTypeValueFuncs struct {
 	FixedTypeValue           func(FixedTypeValue) error
 	BinaryTypeValue          func(BinaryTypeValue) error
 
-	// Other is called with the name of any variant that has no function. If it is nil, that variant is a 400 error,
-	// unless another scalar variant has a function and holds the value exactly.
+	// Other is called with the name of any variant that has no function. If it is nil, such a
+	// variant causes a 400 error, unless another scalar variant has a function and can represent
+	// the value exactly.
 	Other func(variant string) error
 }
 
@@ -4289,7 +4351,7 @@ func (t *PrimitiveTypeValue) UnmarshalJSON(text []byte) error {
 	return t.union.UnmarshalJSON(text)
 }
 
-// AsIDReference decodes the union as a IDReference. It returns an error for any other variant.
+// AsIDReference returns the union's IDReference variant, or an error if it holds another.
 func (t Reference) AsIDReference() (value IDReference, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of Reference", 0); err != nil {
 		return value, err
@@ -4303,7 +4365,7 @@ func (t *Reference) FromIDReference(value IDReference) error {
 	return codec.From(&t.union, value, "type", "reference")
 }
 
-// AsNamedReference decodes the union as a NamedReference. It returns an error for any other variant.
+// AsNamedReference returns the union's NamedReference variant, or an error if it holds another.
 func (t Reference) AsNamedReference() (value NamedReference, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of Reference", 1); err != nil {
 		return value, err
@@ -4317,14 +4379,15 @@ func (t *Reference) FromNamedReference(value NamedReference) error {
 	return codec.From(&t.union, value, "type", "reference")
 }
 
-// ReferenceVisitor has a method for each variant of Reference. If a new spec adds a
-// variant, the compiler reports each implementation that lacks its method.
+// ReferenceVisitor has a method for each variant of Reference. If a spec update adds a variant, the
+// compiler reports each implementation that lacks its method.
 type ReferenceVisitor interface {
 	VisitIDReference(IDReference) error
 	VisitNamedReference(NamedReference) error
 }
 
-// Visit calls the visitor's method for the variant that fits best, and returns its error.
+// Visit calls the visitor's method for the variant that best matches the value, and returns its
+// error.
 func (t Reference) Visit(visitor ReferenceVisitor) error {
 	for _, variant := range exactChecker.RankVariants(t.union, "variants of Reference") {
 		switch variant {
@@ -4341,12 +4404,13 @@ func (t Reference) Visit(visitor ReferenceVisitor) error {
 	return errors.New("no variant of Reference fits the value")
 }
 
-// ReferenceFuncs is a ReferenceVisitor built from optional per-variant functions.
+// ReferenceFuncs implements ReferenceVisitor with an optional function for each variant.
 type ReferenceFuncs struct {
 	IDReference    func(IDReference) error
 	NamedReference func(NamedReference) error
 
-	// Other is called with the name of any variant that has no function. If it is nil, that variant is a 400 error.
+	// Other is called with the name of any variant that has no function. If it is nil, such a
+	// variant causes a 400 error.
 	Other func(variant string) error
 }
 
@@ -4371,7 +4435,7 @@ func (t *Reference) UnmarshalJSON(text []byte) error {
 	return t.union.UnmarshalJSON(text)
 }
 
-// AsScanReport decodes the union as a ScanReport. It returns an error for any other variant.
+// AsScanReport returns the union's ScanReport variant, or an error if it holds another.
 func (t ReportMetricsRequest) AsScanReport() (value ScanReport, err error) {
 	if t.union, err = codec.WithChangedFields(t.union, &t); err != nil {
 		return value, err
@@ -4392,7 +4456,7 @@ func (t *ReportMetricsRequest) FromScanReport(value ScanReport) error {
 	return codec.FromWithFields(t, &t.union, value, "")
 }
 
-// AsCommitReport decodes the union as a CommitReport. It returns an error for any other variant.
+// AsCommitReport returns the union's CommitReport variant, or an error if it holds another.
 func (t ReportMetricsRequest) AsCommitReport() (value CommitReport, err error) {
 	if t.union, err = codec.WithChangedFields(t.union, &t); err != nil {
 		return value, err
@@ -4413,14 +4477,15 @@ func (t *ReportMetricsRequest) FromCommitReport(value CommitReport) error {
 	return codec.FromWithFields(t, &t.union, value, "")
 }
 
-// ReportMetricsRequestVisitor has a method for each variant of ReportMetricsRequest. If a new spec adds a
-// variant, the compiler reports each implementation that lacks its method.
+// ReportMetricsRequestVisitor has a method for each variant of ReportMetricsRequest. If a spec
+// update adds a variant, the compiler reports each implementation that lacks its method.
 type ReportMetricsRequestVisitor interface {
 	VisitScanReport(ScanReport) error
 	VisitCommitReport(CommitReport) error
 }
 
-// Visit calls the visitor's method for the variant that fits best, and returns its error.
+// Visit calls the visitor's method for the variant that best matches the value, and returns its
+// error.
 func (t ReportMetricsRequest) Visit(visitor ReportMetricsRequestVisitor) error {
 	stored := t.union
 	var err error
@@ -4442,12 +4507,14 @@ func (t ReportMetricsRequest) Visit(visitor ReportMetricsRequestVisitor) error {
 	return errors.New("no variant of ReportMetricsRequest fits the value")
 }
 
-// ReportMetricsRequestFuncs is a ReportMetricsRequestVisitor built from optional per-variant functions.
+// ReportMetricsRequestFuncs implements ReportMetricsRequestVisitor with an optional function for
+// each variant.
 type ReportMetricsRequestFuncs struct {
 	ScanReport   func(ScanReport) error
 	CommitReport func(CommitReport) error
 
-	// Other is called with the name of any variant that has no function. If it is nil, that variant is a 400 error.
+	// Other is called with the name of any variant that has no function. If it is nil, such a
+	// variant causes a 400 error.
 	Other func(variant string) error
 }
 
@@ -4473,7 +4540,7 @@ func (t *ReportMetricsRequest) UnmarshalJSON(text []byte) error {
 	return codec.UnmarshalWithFields(text, &t.union, t)
 }
 
-// AsAssertCreate decodes the union as a AssertCreate. It returns an error for any other variant.
+// AsAssertCreate returns the union's AssertCreate variant, or an error if it holds another.
 func (t TableRequirement) AsAssertCreate() (value AssertCreate, err error) {
 	return codec.As[AssertCreate](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"assert-create"}, Required: []string{"type"}})
@@ -4484,7 +4551,7 @@ func (t *TableRequirement) FromAssertCreate(value AssertCreate) error {
 	return codec.From(&t.union, value, "type", "assert-create")
 }
 
-// AsAssertTableUUID decodes the union as a AssertTableUUID. It returns an error for any other variant.
+// AsAssertTableUUID returns the union's AssertTableUUID variant, or an error if it holds another.
 func (t TableRequirement) AsAssertTableUUID() (value AssertTableUUID, err error) {
 	return codec.As[AssertTableUUID](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"assert-table-uuid"}, Required: []string{"type"}})
@@ -4495,7 +4562,8 @@ func (t *TableRequirement) FromAssertTableUUID(value AssertTableUUID) error {
 	return codec.From(&t.union, value, "type", "assert-table-uuid")
 }
 
-// AsAssertRefSnapshotID decodes the union as a AssertRefSnapshotID. It returns an error for any other variant.
+// AsAssertRefSnapshotID returns the union's AssertRefSnapshotID variant, or an error if it holds
+// another.
 func (t TableRequirement) AsAssertRefSnapshotID() (value AssertRefSnapshotID, err error) {
 	return codec.As[AssertRefSnapshotID](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"assert-ref-snapshot-id"}, Required: []string{"type"}})
@@ -4506,40 +4574,47 @@ func (t *TableRequirement) FromAssertRefSnapshotID(value AssertRefSnapshotID) er
 	return codec.From(&t.union, value, "type", "assert-ref-snapshot-id")
 }
 
-// AsAssertLastAssignedFieldID decodes the union as a AssertLastAssignedFieldID. It returns an error for any other variant.
+// AsAssertLastAssignedFieldID returns the union's AssertLastAssignedFieldID variant, or an error if
+// it holds another.
 func (t TableRequirement) AsAssertLastAssignedFieldID() (value AssertLastAssignedFieldID, err error) {
 	return codec.As[AssertLastAssignedFieldID](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"assert-last-assigned-field-id"}, Required: []string{"type"}})
 }
 
-// FromAssertLastAssignedFieldID sets the union to value, with the discriminator "assert-last-assigned-field-id".
+// FromAssertLastAssignedFieldID sets the union to value, with the discriminator
+// "assert-last-assigned-field-id".
 func (t *TableRequirement) FromAssertLastAssignedFieldID(value AssertLastAssignedFieldID) error {
 	return codec.From(&t.union, value, "type", "assert-last-assigned-field-id")
 }
 
-// AsAssertCurrentSchemaID decodes the union as a AssertCurrentSchemaID. It returns an error for any other variant.
+// AsAssertCurrentSchemaID returns the union's AssertCurrentSchemaID variant, or an error if it
+// holds another.
 func (t TableRequirement) AsAssertCurrentSchemaID() (value AssertCurrentSchemaID, err error) {
 	return codec.As[AssertCurrentSchemaID](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"assert-current-schema-id"}, Required: []string{"type"}})
 }
 
-// FromAssertCurrentSchemaID sets the union to value, with the discriminator "assert-current-schema-id".
+// FromAssertCurrentSchemaID sets the union to value, with the discriminator
+// "assert-current-schema-id".
 func (t *TableRequirement) FromAssertCurrentSchemaID(value AssertCurrentSchemaID) error {
 	return codec.From(&t.union, value, "type", "assert-current-schema-id")
 }
 
-// AsAssertLastAssignedPartitionID decodes the union as a AssertLastAssignedPartitionID. It returns an error for any other variant.
+// AsAssertLastAssignedPartitionID returns the union's AssertLastAssignedPartitionID variant, or an
+// error if it holds another.
 func (t TableRequirement) AsAssertLastAssignedPartitionID() (value AssertLastAssignedPartitionID, err error) {
 	return codec.As[AssertLastAssignedPartitionID](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"assert-last-assigned-partition-id"}, Required: []string{"type"}})
 }
 
-// FromAssertLastAssignedPartitionID sets the union to value, with the discriminator "assert-last-assigned-partition-id".
+// FromAssertLastAssignedPartitionID sets the union to value, with the discriminator
+// "assert-last-assigned-partition-id".
 func (t *TableRequirement) FromAssertLastAssignedPartitionID(value AssertLastAssignedPartitionID) error {
 	return codec.From(&t.union, value, "type", "assert-last-assigned-partition-id")
 }
 
-// AsAssertDefaultSpecID decodes the union as a AssertDefaultSpecID. It returns an error for any other variant.
+// AsAssertDefaultSpecID returns the union's AssertDefaultSpecID variant, or an error if it holds
+// another.
 func (t TableRequirement) AsAssertDefaultSpecID() (value AssertDefaultSpecID, err error) {
 	return codec.As[AssertDefaultSpecID](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"assert-default-spec-id"}, Required: []string{"type"}})
@@ -4550,18 +4625,20 @@ func (t *TableRequirement) FromAssertDefaultSpecID(value AssertDefaultSpecID) er
 	return codec.From(&t.union, value, "type", "assert-default-spec-id")
 }
 
-// AsAssertDefaultSortOrderID decodes the union as a AssertDefaultSortOrderID. It returns an error for any other variant.
+// AsAssertDefaultSortOrderID returns the union's AssertDefaultSortOrderID variant, or an error if
+// it holds another.
 func (t TableRequirement) AsAssertDefaultSortOrderID() (value AssertDefaultSortOrderID, err error) {
 	return codec.As[AssertDefaultSortOrderID](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"assert-default-sort-order-id"}, Required: []string{"type"}})
 }
 
-// FromAssertDefaultSortOrderID sets the union to value, with the discriminator "assert-default-sort-order-id".
+// FromAssertDefaultSortOrderID sets the union to value, with the discriminator
+// "assert-default-sort-order-id".
 func (t *TableRequirement) FromAssertDefaultSortOrderID(value AssertDefaultSortOrderID) error {
 	return codec.From(&t.union, value, "type", "assert-default-sort-order-id")
 }
 
-// Discriminator returns the value of type, which identifies the union's variant.
+// Discriminator returns the "type" property, which identifies the union's variant.
 func (t TableRequirement) Discriminator() (string, error) {
 	return codec.Discriminator(t.union, "type")
 }
@@ -4593,8 +4670,8 @@ func (t TableRequirement) ValueByDiscriminator() (any, error) {
 	return nil, errors.New("unknown discriminator value: " + value)
 }
 
-// TableRequirementVisitor has a method for each variant of TableRequirement. If a new spec adds a
-// variant, the compiler reports each implementation that lacks its method.
+// TableRequirementVisitor has a method for each variant of TableRequirement. If a spec update adds
+// a variant, the compiler reports each implementation that lacks its method.
 type TableRequirementVisitor interface {
 	VisitAssertCreate(AssertCreate) error
 	VisitAssertTableUUID(AssertTableUUID) error
@@ -4606,7 +4683,8 @@ type TableRequirementVisitor interface {
 	VisitAssertDefaultSortOrderID(AssertDefaultSortOrderID) error
 }
 
-// Visit calls the visitor's method for the variant that the discriminator names, and returns its error.
+// Visit calls the visitor's method for the variant that the discriminator names, and returns its
+// error.
 func (t TableRequirement) Visit(visitor TableRequirementVisitor) error {
 	value, err := t.Discriminator()
 	if err != nil {
@@ -4633,7 +4711,8 @@ func (t TableRequirement) Visit(visitor TableRequirementVisitor) error {
 	return errors.New("unknown discriminator value: " + value)
 }
 
-// TableRequirementFuncs is a TableRequirementVisitor built from optional per-variant functions.
+// TableRequirementFuncs implements TableRequirementVisitor with an optional function for each
+// variant.
 type TableRequirementFuncs struct {
 	AssertCreate                  func(AssertCreate) error
 	AssertTableUUID               func(AssertTableUUID) error
@@ -4644,7 +4723,8 @@ type TableRequirementFuncs struct {
 	AssertDefaultSpecID           func(AssertDefaultSpecID) error
 	AssertDefaultSortOrderID      func(AssertDefaultSortOrderID) error
 
-	// Other is called with the name of any variant that has no function. If it is nil, that variant is a 400 error.
+	// Other is called with the name of any variant that has no function. If it is nil, such a
+	// variant causes a 400 error.
 	Other func(variant string) error
 }
 
@@ -4699,7 +4779,7 @@ func (t *TableRequirement) UnmarshalJSON(text []byte) error {
 	return t.union.UnmarshalJSON(text)
 }
 
-// AsAssignUUIDUpdate decodes the union as a AssignUUIDUpdate. It returns an error for any other variant.
+// AsAssignUUIDUpdate returns the union's AssignUUIDUpdate variant, or an error if it holds another.
 func (t TableUpdate) AsAssignUUIDUpdate() (value AssignUUIDUpdate, err error) {
 	return codec.As[AssignUUIDUpdate](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"assign-uuid"}, Required: []string{"action"}})
@@ -4710,18 +4790,20 @@ func (t *TableUpdate) FromAssignUUIDUpdate(value AssignUUIDUpdate) error {
 	return codec.From(&t.union, value, "action", "assign-uuid")
 }
 
-// AsUpgradeFormatVersionUpdate decodes the union as a UpgradeFormatVersionUpdate. It returns an error for any other variant.
+// AsUpgradeFormatVersionUpdate returns the union's UpgradeFormatVersionUpdate variant, or an error
+// if it holds another.
 func (t TableUpdate) AsUpgradeFormatVersionUpdate() (value UpgradeFormatVersionUpdate, err error) {
 	return codec.As[UpgradeFormatVersionUpdate](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"upgrade-format-version"}, Required: []string{"action"}})
 }
 
-// FromUpgradeFormatVersionUpdate sets the union to value, with the discriminator "upgrade-format-version".
+// FromUpgradeFormatVersionUpdate sets the union to value, with the discriminator
+// "upgrade-format-version".
 func (t *TableUpdate) FromUpgradeFormatVersionUpdate(value UpgradeFormatVersionUpdate) error {
 	return codec.From(&t.union, value, "action", "upgrade-format-version")
 }
 
-// AsAddSchemaUpdate decodes the union as a AddSchemaUpdate. It returns an error for any other variant.
+// AsAddSchemaUpdate returns the union's AddSchemaUpdate variant, or an error if it holds another.
 func (t TableUpdate) AsAddSchemaUpdate() (value AddSchemaUpdate, err error) {
 	return codec.As[AddSchemaUpdate](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"add-schema"}, Required: []string{"action"}})
@@ -4732,7 +4814,8 @@ func (t *TableUpdate) FromAddSchemaUpdate(value AddSchemaUpdate) error {
 	return codec.From(&t.union, value, "action", "add-schema")
 }
 
-// AsSetCurrentSchemaUpdate decodes the union as a SetCurrentSchemaUpdate. It returns an error for any other variant.
+// AsSetCurrentSchemaUpdate returns the union's SetCurrentSchemaUpdate variant, or an error if it
+// holds another.
 func (t TableUpdate) AsSetCurrentSchemaUpdate() (value SetCurrentSchemaUpdate, err error) {
 	return codec.As[SetCurrentSchemaUpdate](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"set-current-schema"}, Required: []string{"action"}})
@@ -4743,7 +4826,8 @@ func (t *TableUpdate) FromSetCurrentSchemaUpdate(value SetCurrentSchemaUpdate) e
 	return codec.From(&t.union, value, "action", "set-current-schema")
 }
 
-// AsAddPartitionSpecUpdate decodes the union as a AddPartitionSpecUpdate. It returns an error for any other variant.
+// AsAddPartitionSpecUpdate returns the union's AddPartitionSpecUpdate variant, or an error if it
+// holds another.
 func (t TableUpdate) AsAddPartitionSpecUpdate() (value AddPartitionSpecUpdate, err error) {
 	return codec.As[AddPartitionSpecUpdate](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"add-spec"}, Required: []string{"action"}})
@@ -4754,7 +4838,8 @@ func (t *TableUpdate) FromAddPartitionSpecUpdate(value AddPartitionSpecUpdate) e
 	return codec.From(&t.union, value, "action", "add-spec")
 }
 
-// AsSetDefaultSpecUpdate decodes the union as a SetDefaultSpecUpdate. It returns an error for any other variant.
+// AsSetDefaultSpecUpdate returns the union's SetDefaultSpecUpdate variant, or an error if it holds
+// another.
 func (t TableUpdate) AsSetDefaultSpecUpdate() (value SetDefaultSpecUpdate, err error) {
 	return codec.As[SetDefaultSpecUpdate](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"set-default-spec"}, Required: []string{"action"}})
@@ -4765,7 +4850,8 @@ func (t *TableUpdate) FromSetDefaultSpecUpdate(value SetDefaultSpecUpdate) error
 	return codec.From(&t.union, value, "action", "set-default-spec")
 }
 
-// AsAddSortOrderUpdate decodes the union as a AddSortOrderUpdate. It returns an error for any other variant.
+// AsAddSortOrderUpdate returns the union's AddSortOrderUpdate variant, or an error if it holds
+// another.
 func (t TableUpdate) AsAddSortOrderUpdate() (value AddSortOrderUpdate, err error) {
 	return codec.As[AddSortOrderUpdate](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"add-sort-order"}, Required: []string{"action"}})
@@ -4776,18 +4862,21 @@ func (t *TableUpdate) FromAddSortOrderUpdate(value AddSortOrderUpdate) error {
 	return codec.From(&t.union, value, "action", "add-sort-order")
 }
 
-// AsSetDefaultSortOrderUpdate decodes the union as a SetDefaultSortOrderUpdate. It returns an error for any other variant.
+// AsSetDefaultSortOrderUpdate returns the union's SetDefaultSortOrderUpdate variant, or an error if
+// it holds another.
 func (t TableUpdate) AsSetDefaultSortOrderUpdate() (value SetDefaultSortOrderUpdate, err error) {
 	return codec.As[SetDefaultSortOrderUpdate](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"set-default-sort-order"}, Required: []string{"action"}})
 }
 
-// FromSetDefaultSortOrderUpdate sets the union to value, with the discriminator "set-default-sort-order".
+// FromSetDefaultSortOrderUpdate sets the union to value, with the discriminator
+// "set-default-sort-order".
 func (t *TableUpdate) FromSetDefaultSortOrderUpdate(value SetDefaultSortOrderUpdate) error {
 	return codec.From(&t.union, value, "action", "set-default-sort-order")
 }
 
-// AsAddSnapshotUpdate decodes the union as a AddSnapshotUpdate. It returns an error for any other variant.
+// AsAddSnapshotUpdate returns the union's AddSnapshotUpdate variant, or an error if it holds
+// another.
 func (t TableUpdate) AsAddSnapshotUpdate() (value AddSnapshotUpdate, err error) {
 	return codec.As[AddSnapshotUpdate](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"add-snapshot"}, Required: []string{"action"}})
@@ -4798,7 +4887,8 @@ func (t *TableUpdate) FromAddSnapshotUpdate(value AddSnapshotUpdate) error {
 	return codec.From(&t.union, value, "action", "add-snapshot")
 }
 
-// AsSetSnapshotRefUpdate decodes the union as a SetSnapshotRefUpdate. It returns an error for any other variant.
+// AsSetSnapshotRefUpdate returns the union's SetSnapshotRefUpdate variant, or an error if it holds
+// another.
 func (t TableUpdate) AsSetSnapshotRefUpdate() (value SetSnapshotRefUpdate, err error) {
 	return codec.As[SetSnapshotRefUpdate](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"set-snapshot-ref"}, Required: []string{"action"}})
@@ -4809,7 +4899,8 @@ func (t *TableUpdate) FromSetSnapshotRefUpdate(value SetSnapshotRefUpdate) error
 	return codec.From(&t.union, value, "action", "set-snapshot-ref")
 }
 
-// AsRemoveSnapshotsUpdate decodes the union as a RemoveSnapshotsUpdate. It returns an error for any other variant.
+// AsRemoveSnapshotsUpdate returns the union's RemoveSnapshotsUpdate variant, or an error if it
+// holds another.
 func (t TableUpdate) AsRemoveSnapshotsUpdate() (value RemoveSnapshotsUpdate, err error) {
 	return codec.As[RemoveSnapshotsUpdate](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"remove-snapshots"}, Required: []string{"action"}})
@@ -4820,18 +4911,21 @@ func (t *TableUpdate) FromRemoveSnapshotsUpdate(value RemoveSnapshotsUpdate) err
 	return codec.From(&t.union, value, "action", "remove-snapshots")
 }
 
-// AsRemoveSnapshotRefUpdate decodes the union as a RemoveSnapshotRefUpdate. It returns an error for any other variant.
+// AsRemoveSnapshotRefUpdate returns the union's RemoveSnapshotRefUpdate variant, or an error if it
+// holds another.
 func (t TableUpdate) AsRemoveSnapshotRefUpdate() (value RemoveSnapshotRefUpdate, err error) {
 	return codec.As[RemoveSnapshotRefUpdate](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"remove-snapshot-ref"}, Required: []string{"action"}})
 }
 
-// FromRemoveSnapshotRefUpdate sets the union to value, with the discriminator "remove-snapshot-ref".
+// FromRemoveSnapshotRefUpdate sets the union to value, with the discriminator
+// "remove-snapshot-ref".
 func (t *TableUpdate) FromRemoveSnapshotRefUpdate(value RemoveSnapshotRefUpdate) error {
 	return codec.From(&t.union, value, "action", "remove-snapshot-ref")
 }
 
-// AsSetLocationUpdate decodes the union as a SetLocationUpdate. It returns an error for any other variant.
+// AsSetLocationUpdate returns the union's SetLocationUpdate variant, or an error if it holds
+// another.
 func (t TableUpdate) AsSetLocationUpdate() (value SetLocationUpdate, err error) {
 	return codec.As[SetLocationUpdate](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"set-location"}, Required: []string{"action"}})
@@ -4842,7 +4936,8 @@ func (t *TableUpdate) FromSetLocationUpdate(value SetLocationUpdate) error {
 	return codec.From(&t.union, value, "action", "set-location")
 }
 
-// AsSetPropertiesUpdate decodes the union as a SetPropertiesUpdate. It returns an error for any other variant.
+// AsSetPropertiesUpdate returns the union's SetPropertiesUpdate variant, or an error if it holds
+// another.
 func (t TableUpdate) AsSetPropertiesUpdate() (value SetPropertiesUpdate, err error) {
 	return codec.As[SetPropertiesUpdate](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"set-properties"}, Required: []string{"action"}})
@@ -4853,7 +4948,8 @@ func (t *TableUpdate) FromSetPropertiesUpdate(value SetPropertiesUpdate) error {
 	return codec.From(&t.union, value, "action", "set-properties")
 }
 
-// AsRemovePropertiesUpdate decodes the union as a RemovePropertiesUpdate. It returns an error for any other variant.
+// AsRemovePropertiesUpdate returns the union's RemovePropertiesUpdate variant, or an error if it
+// holds another.
 func (t TableUpdate) AsRemovePropertiesUpdate() (value RemovePropertiesUpdate, err error) {
 	return codec.As[RemovePropertiesUpdate](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"remove-properties"}, Required: []string{"action"}})
@@ -4864,7 +4960,8 @@ func (t *TableUpdate) FromRemovePropertiesUpdate(value RemovePropertiesUpdate) e
 	return codec.From(&t.union, value, "action", "remove-properties")
 }
 
-// AsSetStatisticsUpdate decodes the union as a SetStatisticsUpdate. It returns an error for any other variant.
+// AsSetStatisticsUpdate returns the union's SetStatisticsUpdate variant, or an error if it holds
+// another.
 func (t TableUpdate) AsSetStatisticsUpdate() (value SetStatisticsUpdate, err error) {
 	return codec.As[SetStatisticsUpdate](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"set-statistics"}, Required: []string{"action"}})
@@ -4875,7 +4972,8 @@ func (t *TableUpdate) FromSetStatisticsUpdate(value SetStatisticsUpdate) error {
 	return codec.From(&t.union, value, "action", "set-statistics")
 }
 
-// AsRemoveStatisticsUpdate decodes the union as a RemoveStatisticsUpdate. It returns an error for any other variant.
+// AsRemoveStatisticsUpdate returns the union's RemoveStatisticsUpdate variant, or an error if it
+// holds another.
 func (t TableUpdate) AsRemoveStatisticsUpdate() (value RemoveStatisticsUpdate, err error) {
 	return codec.As[RemoveStatisticsUpdate](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"remove-statistics"}, Required: []string{"action"}})
@@ -4886,40 +4984,47 @@ func (t *TableUpdate) FromRemoveStatisticsUpdate(value RemoveStatisticsUpdate) e
 	return codec.From(&t.union, value, "action", "remove-statistics")
 }
 
-// AsSetPartitionStatisticsUpdate decodes the union as a SetPartitionStatisticsUpdate. It returns an error for any other variant.
+// AsSetPartitionStatisticsUpdate returns the union's SetPartitionStatisticsUpdate variant, or an
+// error if it holds another.
 func (t TableUpdate) AsSetPartitionStatisticsUpdate() (value SetPartitionStatisticsUpdate, err error) {
 	return codec.As[SetPartitionStatisticsUpdate](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"set-partition-statistics"}, Required: []string{"action"}})
 }
 
-// FromSetPartitionStatisticsUpdate sets the union to value, with the discriminator "set-partition-statistics".
+// FromSetPartitionStatisticsUpdate sets the union to value, with the discriminator
+// "set-partition-statistics".
 func (t *TableUpdate) FromSetPartitionStatisticsUpdate(value SetPartitionStatisticsUpdate) error {
 	return codec.From(&t.union, value, "action", "set-partition-statistics")
 }
 
-// AsRemovePartitionStatisticsUpdate decodes the union as a RemovePartitionStatisticsUpdate. It returns an error for any other variant.
+// AsRemovePartitionStatisticsUpdate returns the union's RemovePartitionStatisticsUpdate variant, or
+// an error if it holds another.
 func (t TableUpdate) AsRemovePartitionStatisticsUpdate() (value RemovePartitionStatisticsUpdate, err error) {
 	return codec.As[RemovePartitionStatisticsUpdate](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"remove-partition-statistics"}, Required: []string{"action"}})
 }
 
-// FromRemovePartitionStatisticsUpdate sets the union to value, with the discriminator "remove-partition-statistics".
+// FromRemovePartitionStatisticsUpdate sets the union to value, with the discriminator
+// "remove-partition-statistics".
 func (t *TableUpdate) FromRemovePartitionStatisticsUpdate(value RemovePartitionStatisticsUpdate) error {
 	return codec.From(&t.union, value, "action", "remove-partition-statistics")
 }
 
-// AsRemovePartitionSpecsUpdate decodes the union as a RemovePartitionSpecsUpdate. It returns an error for any other variant.
+// AsRemovePartitionSpecsUpdate returns the union's RemovePartitionSpecsUpdate variant, or an error
+// if it holds another.
 func (t TableUpdate) AsRemovePartitionSpecsUpdate() (value RemovePartitionSpecsUpdate, err error) {
 	return codec.As[RemovePartitionSpecsUpdate](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"remove-partition-specs"}, Required: []string{"action"}})
 }
 
-// FromRemovePartitionSpecsUpdate sets the union to value, with the discriminator "remove-partition-specs".
+// FromRemovePartitionSpecsUpdate sets the union to value, with the discriminator
+// "remove-partition-specs".
 func (t *TableUpdate) FromRemovePartitionSpecsUpdate(value RemovePartitionSpecsUpdate) error {
 	return codec.From(&t.union, value, "action", "remove-partition-specs")
 }
 
-// AsRemoveSchemasUpdate decodes the union as a RemoveSchemasUpdate. It returns an error for any other variant.
+// AsRemoveSchemasUpdate returns the union's RemoveSchemasUpdate variant, or an error if it holds
+// another.
 func (t TableUpdate) AsRemoveSchemasUpdate() (value RemoveSchemasUpdate, err error) {
 	return codec.As[RemoveSchemasUpdate](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"remove-schemas"}, Required: []string{"action"}})
@@ -4930,7 +5035,8 @@ func (t *TableUpdate) FromRemoveSchemasUpdate(value RemoveSchemasUpdate) error {
 	return codec.From(&t.union, value, "action", "remove-schemas")
 }
 
-// AsAddEncryptionKeyUpdate decodes the union as a AddEncryptionKeyUpdate. It returns an error for any other variant.
+// AsAddEncryptionKeyUpdate returns the union's AddEncryptionKeyUpdate variant, or an error if it
+// holds another.
 func (t TableUpdate) AsAddEncryptionKeyUpdate() (value AddEncryptionKeyUpdate, err error) {
 	return codec.As[AddEncryptionKeyUpdate](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"add-encryption-key"}, Required: []string{"action"}})
@@ -4941,18 +5047,20 @@ func (t *TableUpdate) FromAddEncryptionKeyUpdate(value AddEncryptionKeyUpdate) e
 	return codec.From(&t.union, value, "action", "add-encryption-key")
 }
 
-// AsRemoveEncryptionKeyUpdate decodes the union as a RemoveEncryptionKeyUpdate. It returns an error for any other variant.
+// AsRemoveEncryptionKeyUpdate returns the union's RemoveEncryptionKeyUpdate variant, or an error if
+// it holds another.
 func (t TableUpdate) AsRemoveEncryptionKeyUpdate() (value RemoveEncryptionKeyUpdate, err error) {
 	return codec.As[RemoveEncryptionKeyUpdate](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"remove-encryption-key"}, Required: []string{"action"}})
 }
 
-// FromRemoveEncryptionKeyUpdate sets the union to value, with the discriminator "remove-encryption-key".
+// FromRemoveEncryptionKeyUpdate sets the union to value, with the discriminator
+// "remove-encryption-key".
 func (t *TableUpdate) FromRemoveEncryptionKeyUpdate(value RemoveEncryptionKeyUpdate) error {
 	return codec.From(&t.union, value, "action", "remove-encryption-key")
 }
 
-// Discriminator returns the value of action, which identifies the union's variant.
+// Discriminator returns the "action" property, which identifies the union's variant.
 func (t TableUpdate) Discriminator() (string, error) {
 	return codec.Discriminator(t.union, "action")
 }
@@ -5014,8 +5122,8 @@ func (t TableUpdate) ValueByDiscriminator() (any, error) {
 	return nil, errors.New("unknown discriminator value: " + value)
 }
 
-// TableUpdateVisitor has a method for each variant of TableUpdate. If a new spec adds a
-// variant, the compiler reports each implementation that lacks its method.
+// TableUpdateVisitor has a method for each variant of TableUpdate. If a spec update adds a variant,
+// the compiler reports each implementation that lacks its method.
 type TableUpdateVisitor interface {
 	VisitAssignUUIDUpdate(AssignUUIDUpdate) error
 	VisitUpgradeFormatVersionUpdate(UpgradeFormatVersionUpdate) error
@@ -5042,7 +5150,8 @@ type TableUpdateVisitor interface {
 	VisitRemoveEncryptionKeyUpdate(RemoveEncryptionKeyUpdate) error
 }
 
-// Visit calls the visitor's method for the variant that the discriminator names, and returns its error.
+// Visit calls the visitor's method for the variant that the discriminator names, and returns its
+// error.
 func (t TableUpdate) Visit(visitor TableUpdateVisitor) error {
 	value, err := t.Discriminator()
 	if err != nil {
@@ -5099,7 +5208,7 @@ func (t TableUpdate) Visit(visitor TableUpdateVisitor) error {
 	return errors.New("unknown discriminator value: " + value)
 }
 
-// TableUpdateFuncs is a TableUpdateVisitor built from optional per-variant functions.
+// TableUpdateFuncs implements TableUpdateVisitor with an optional function for each variant.
 type TableUpdateFuncs struct {
 	AssignUUIDUpdate                func(AssignUUIDUpdate) error
 	UpgradeFormatVersionUpdate      func(UpgradeFormatVersionUpdate) error
@@ -5125,7 +5234,8 @@ type TableUpdateFuncs struct {
 	AddEncryptionKeyUpdate          func(AddEncryptionKeyUpdate) error
 	RemoveEncryptionKeyUpdate       func(RemoveEncryptionKeyUpdate) error
 
-	// Other is called with the name of any variant that has no function. If it is nil, that variant is a 400 error.
+	// Other is called with the name of any variant that has no function. If it is nil, such a
+	// variant causes a 400 error.
 	Other func(variant string) error
 }
 
@@ -5255,7 +5365,7 @@ func (t *TableUpdate) UnmarshalJSON(text []byte) error {
 	return t.union.UnmarshalJSON(text)
 }
 
-// AsTermReference decodes the union as a TermReference. It returns an error for any other variant.
+// AsTermReference returns the union's TermReference variant, or an error if it holds another.
 func (t Term) AsTermReference() (value TermReference, err error) {
 	return codec.As[TermReference](t.union,
 		codec.Variant{Types: codec.JSONString})
@@ -5266,7 +5376,7 @@ func (t *Term) FromTermReference(value TermReference) error {
 	return codec.From(&t.union, value, "")
 }
 
-// AsTransformTerm decodes the union as a TransformTerm. It returns an error for any other variant.
+// AsTransformTerm returns the union's TransformTerm variant, or an error if it holds another.
 func (t Term) AsTransformTerm() (value TransformTerm, err error) {
 	return codec.As[TransformTerm](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"transform"}, Required: []string{"type"}})
@@ -5277,14 +5387,15 @@ func (t *Term) FromTransformTerm(value TransformTerm) error {
 	return codec.From(&t.union, value, "type", "transform")
 }
 
-// TermVisitor has a method for each variant of Term. If a new spec adds a
-// variant, the compiler reports each implementation that lacks its method.
+// TermVisitor has a method for each variant of Term. If a spec update adds a variant, the compiler
+// reports each implementation that lacks its method.
 type TermVisitor interface {
 	VisitTermReference(TermReference) error
 	VisitTransformTerm(TransformTerm) error
 }
 
-// Visit calls the visitor's method for the variant that fits best, and returns its error.
+// Visit calls the visitor's method for the variant that best matches the value, and returns its
+// error.
 func (t Term) Visit(visitor TermVisitor) error {
 	if value, err := t.AsTermReference(); err == nil {
 		return visitor.VisitTermReference(value)
@@ -5295,12 +5406,13 @@ func (t Term) Visit(visitor TermVisitor) error {
 	return errors.New("no variant of Term fits the value")
 }
 
-// TermFuncs is a TermVisitor built from optional per-variant functions.
+// TermFuncs implements TermVisitor with an optional function for each variant.
 type TermFuncs struct {
 	TermReference func(TermReference) error
 	TransformTerm func(TransformTerm) error
 
-	// Other is called with the name of any variant that has no function. If it is nil, that variant is a 400 error.
+	// Other is called with the name of any variant that has no function. If it is nil, such a
+	// variant causes a 400 error.
 	Other func(variant string) error
 }
 
@@ -5325,7 +5437,7 @@ func (t *Term) UnmarshalJSON(text []byte) error {
 	return t.union.UnmarshalJSON(text)
 }
 
-// AsVariantType decodes the union as a VariantType. It returns an error for any other variant.
+// AsVariantType returns the union's VariantType variant, or an error if it holds another.
 func (t Type) AsVariantType() (value VariantType, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of Type", 0); err != nil {
 		return value, err
@@ -5339,7 +5451,7 @@ func (t *Type) FromVariantType(value VariantType) error {
 	return codec.From(&t.union, value, "")
 }
 
-// AsPrimitiveType decodes the union as a PrimitiveType. It returns an error for any other variant.
+// AsPrimitiveType returns the union's PrimitiveType variant, or an error if it holds another.
 func (t Type) AsPrimitiveType() (value PrimitiveType, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of Type", 1); err != nil {
 		return value, err
@@ -5353,7 +5465,7 @@ func (t *Type) FromPrimitiveType(value PrimitiveType) error {
 	return codec.From(&t.union, value, "")
 }
 
-// AsStructType decodes the union as a StructType. It returns an error for any other variant.
+// AsStructType returns the union's StructType variant, or an error if it holds another.
 func (t Type) AsStructType() (value StructType, err error) {
 	return codec.As[StructType](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"struct"}, Required: []string{"type"}})
@@ -5364,7 +5476,7 @@ func (t *Type) FromStructType(value StructType) error {
 	return codec.From(&t.union, value, "type", "struct")
 }
 
-// AsListType decodes the union as a ListType. It returns an error for any other variant.
+// AsListType returns the union's ListType variant, or an error if it holds another.
 func (t Type) AsListType() (value ListType, err error) {
 	return codec.As[ListType](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"list"}, Required: []string{"type"}})
@@ -5375,7 +5487,7 @@ func (t *Type) FromListType(value ListType) error {
 	return codec.From(&t.union, value, "type", "list")
 }
 
-// AsMapType decodes the union as a MapType. It returns an error for any other variant.
+// AsMapType returns the union's MapType variant, or an error if it holds another.
 func (t Type) AsMapType() (value MapType, err error) {
 	return codec.As[MapType](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"map"}, Required: []string{"type"}})
@@ -5386,8 +5498,8 @@ func (t *Type) FromMapType(value MapType) error {
 	return codec.From(&t.union, value, "type", "map")
 }
 
-// TypeVisitor has a method for each variant of Type. If a new spec adds a
-// variant, the compiler reports each implementation that lacks its method.
+// TypeVisitor has a method for each variant of Type. If a spec update adds a variant, the compiler
+// reports each implementation that lacks its method.
 type TypeVisitor interface {
 	VisitVariantType(VariantType) error
 	VisitPrimitiveType(PrimitiveType) error
@@ -5396,7 +5508,8 @@ type TypeVisitor interface {
 	VisitMapType(MapType) error
 }
 
-// Visit calls the visitor's method for the variant that fits best, and returns its error.
+// Visit calls the visitor's method for the variant that best matches the value, and returns its
+// error.
 func (t Type) Visit(visitor TypeVisitor) error {
 	if funcs, ok := codec.CopyFuncs[TypeFuncs](visitor); ok && funcs.Other == nil {
 		funcs.Other = func(unhandled string) error {
@@ -5431,7 +5544,7 @@ func (t Type) Visit(visitor TypeVisitor) error {
 	return errors.New("no variant of Type fits the value")
 }
 
-// TypeFuncs is a TypeVisitor built from optional per-variant functions.
+// TypeFuncs implements TypeVisitor with an optional function for each variant.
 type TypeFuncs struct {
 	VariantType   func(VariantType) error
 	PrimitiveType func(PrimitiveType) error
@@ -5439,8 +5552,9 @@ type TypeFuncs struct {
 	ListType      func(ListType) error
 	MapType       func(MapType) error
 
-	// Other is called with the name of any variant that has no function. If it is nil, that variant is a 400 error,
-	// unless another scalar variant has a function and holds the value exactly.
+	// Other is called with the name of any variant that has no function. If it is nil, such a
+	// variant causes a 400 error, unless another scalar variant has a function and can represent
+	// the value exactly.
 	Other func(variant string) error
 }
 
@@ -5480,7 +5594,7 @@ func (t *Type) UnmarshalJSON(text []byte) error {
 	return t.union.UnmarshalJSON(text)
 }
 
-// AsLiteral decodes the union as a Literal. It returns an error for any other variant.
+// AsLiteral returns the union's Literal variant, or an error if it holds another.
 func (t ValueExpression) AsLiteral() (value Literal, err error) {
 	return codec.As[Literal](t.union,
 		codec.Variant{Types: codec.JSONBoolean},
@@ -5495,7 +5609,7 @@ func (t *ValueExpression) FromLiteral(value Literal) error {
 	return codec.From(&t.union, value, "")
 }
 
-// AsReference decodes the union as a Reference. It returns an error for any other variant.
+// AsReference returns the union's Reference variant, or an error if it holds another.
 func (t ValueExpression) AsReference() (value Reference, err error) {
 	return codec.As[Reference](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"reference"}, Required: []string{"type"}})
@@ -5506,7 +5620,7 @@ func (t *ValueExpression) FromReference(value Reference) error {
 	return codec.From(&t.union, value, "type", "reference")
 }
 
-// AsApply decodes the union as a Apply. It returns an error for any other variant.
+// AsApply returns the union's Apply variant, or an error if it holds another.
 func (t ValueExpression) AsApply() (value Apply, err error) {
 	return codec.As[Apply](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"apply"}, Required: []string{"type"}})
@@ -5517,7 +5631,7 @@ func (t *ValueExpression) FromApply(value Apply) error {
 	return codec.From(&t.union, value, "type", "apply")
 }
 
-// ValueExpressionVisitor has a method for each variant of ValueExpression. If a new spec adds a
+// ValueExpressionVisitor has a method for each variant of ValueExpression. If a spec update adds a
 // variant, the compiler reports each implementation that lacks its method.
 type ValueExpressionVisitor interface {
 	VisitLiteral(Literal) error
@@ -5525,7 +5639,8 @@ type ValueExpressionVisitor interface {
 	VisitApply(Apply) error
 }
 
-// Visit calls the visitor's method for the variant that fits best, and returns its error.
+// Visit calls the visitor's method for the variant that best matches the value, and returns its
+// error.
 func (t ValueExpression) Visit(visitor ValueExpressionVisitor) error {
 	if value, err := t.AsLiteral(); err == nil {
 		return visitor.VisitLiteral(value)
@@ -5539,13 +5654,15 @@ func (t ValueExpression) Visit(visitor ValueExpressionVisitor) error {
 	return errors.New("no variant of ValueExpression fits the value")
 }
 
-// ValueExpressionFuncs is a ValueExpressionVisitor built from optional per-variant functions.
+// ValueExpressionFuncs implements ValueExpressionVisitor with an optional function for each
+// variant.
 type ValueExpressionFuncs struct {
 	Literal   func(Literal) error
 	Reference func(Reference) error
 	Apply     func(Apply) error
 
-	// Other is called with the name of any variant that has no function. If it is nil, that variant is a 400 error.
+	// Other is called with the name of any variant that has no function. If it is nil, such a
+	// variant causes a 400 error.
 	Other func(variant string) error
 }
 
@@ -5575,7 +5692,8 @@ func (t *ValueExpression) UnmarshalJSON(text []byte) error {
 	return t.union.UnmarshalJSON(text)
 }
 
-// AsSQLViewRepresentation decodes the union as a SQLViewRepresentation. It returns an error for any other variant.
+// AsSQLViewRepresentation returns the union's SQLViewRepresentation variant, or an error if it
+// holds another.
 func (t ViewRepresentation) AsSQLViewRepresentation() (value SQLViewRepresentation, err error) {
 	return codec.As[SQLViewRepresentation](t.union,
 		codec.Variant{Types: codec.JSONObject, Required: []string{"type", "sql", "dialect"}})
@@ -5586,13 +5704,14 @@ func (t *ViewRepresentation) FromSQLViewRepresentation(value SQLViewRepresentati
 	return codec.From(&t.union, value, "")
 }
 
-// ViewRepresentationVisitor has a method for each variant of ViewRepresentation. If a new spec adds a
-// variant, the compiler reports each implementation that lacks its method.
+// ViewRepresentationVisitor has a method for each variant of ViewRepresentation. If a spec update
+// adds a variant, the compiler reports each implementation that lacks its method.
 type ViewRepresentationVisitor interface {
 	VisitSQLViewRepresentation(SQLViewRepresentation) error
 }
 
-// Visit calls the visitor's method for the variant that fits best, and returns its error.
+// Visit calls the visitor's method for the variant that best matches the value, and returns its
+// error.
 func (t ViewRepresentation) Visit(visitor ViewRepresentationVisitor) error {
 	if value, err := t.AsSQLViewRepresentation(); err == nil {
 		return visitor.VisitSQLViewRepresentation(value)
@@ -5600,11 +5719,13 @@ func (t ViewRepresentation) Visit(visitor ViewRepresentationVisitor) error {
 	return errors.New("no variant of ViewRepresentation fits the value")
 }
 
-// ViewRepresentationFuncs is a ViewRepresentationVisitor built from optional per-variant functions.
+// ViewRepresentationFuncs implements ViewRepresentationVisitor with an optional function for each
+// variant.
 type ViewRepresentationFuncs struct {
 	SQLViewRepresentation func(SQLViewRepresentation) error
 
-	// Other is called with the name of any variant that has no function. If it is nil, that variant is a 400 error.
+	// Other is called with the name of any variant that has no function. If it is nil, such a
+	// variant causes a 400 error.
 	Other func(variant string) error
 }
 
@@ -5624,7 +5745,7 @@ func (t *ViewRepresentation) UnmarshalJSON(text []byte) error {
 	return t.union.UnmarshalJSON(text)
 }
 
-// AsAssertViewUUID decodes the union as a AssertViewUUID. It returns an error for any other variant.
+// AsAssertViewUUID returns the union's AssertViewUUID variant, or an error if it holds another.
 func (t ViewRequirement) AsAssertViewUUID() (value AssertViewUUID, err error) {
 	return codec.As[AssertViewUUID](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "type", Values: []string{"assert-view-uuid"}, Required: []string{"type"}})
@@ -5635,7 +5756,7 @@ func (t *ViewRequirement) FromAssertViewUUID(value AssertViewUUID) error {
 	return codec.From(&t.union, value, "type", "assert-view-uuid")
 }
 
-// Discriminator returns the value of type, which identifies the union's variant.
+// Discriminator returns the "type" property, which identifies the union's variant.
 func (t ViewRequirement) Discriminator() (string, error) {
 	return codec.Discriminator(t.union, "type")
 }
@@ -5653,13 +5774,14 @@ func (t ViewRequirement) ValueByDiscriminator() (any, error) {
 	return nil, errors.New("unknown discriminator value: " + value)
 }
 
-// ViewRequirementVisitor has a method for each variant of ViewRequirement. If a new spec adds a
+// ViewRequirementVisitor has a method for each variant of ViewRequirement. If a spec update adds a
 // variant, the compiler reports each implementation that lacks its method.
 type ViewRequirementVisitor interface {
 	VisitAssertViewUUID(AssertViewUUID) error
 }
 
-// Visit calls the visitor's method for the variant that the discriminator names, and returns its error.
+// Visit calls the visitor's method for the variant that the discriminator names, and returns its
+// error.
 func (t ViewRequirement) Visit(visitor ViewRequirementVisitor) error {
 	value, err := t.Discriminator()
 	if err != nil {
@@ -5672,11 +5794,13 @@ func (t ViewRequirement) Visit(visitor ViewRequirementVisitor) error {
 	return errors.New("unknown discriminator value: " + value)
 }
 
-// ViewRequirementFuncs is a ViewRequirementVisitor built from optional per-variant functions.
+// ViewRequirementFuncs implements ViewRequirementVisitor with an optional function for each
+// variant.
 type ViewRequirementFuncs struct {
 	AssertViewUUID func(AssertViewUUID) error
 
-	// Other is called with the name of any variant that has no function. If it is nil, that variant is a 400 error.
+	// Other is called with the name of any variant that has no function. If it is nil, such a
+	// variant causes a 400 error.
 	Other func(variant string) error
 }
 
@@ -5696,7 +5820,7 @@ func (t *ViewRequirement) UnmarshalJSON(text []byte) error {
 	return t.union.UnmarshalJSON(text)
 }
 
-// AsAssignUUIDUpdate decodes the union as a AssignUUIDUpdate. It returns an error for any other variant.
+// AsAssignUUIDUpdate returns the union's AssignUUIDUpdate variant, or an error if it holds another.
 func (t ViewUpdate) AsAssignUUIDUpdate() (value AssignUUIDUpdate, err error) {
 	return codec.As[AssignUUIDUpdate](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"assign-uuid"}, Required: []string{"action"}})
@@ -5707,18 +5831,20 @@ func (t *ViewUpdate) FromAssignUUIDUpdate(value AssignUUIDUpdate) error {
 	return codec.From(&t.union, value, "action", "assign-uuid")
 }
 
-// AsUpgradeFormatVersionUpdate decodes the union as a UpgradeFormatVersionUpdate. It returns an error for any other variant.
+// AsUpgradeFormatVersionUpdate returns the union's UpgradeFormatVersionUpdate variant, or an error
+// if it holds another.
 func (t ViewUpdate) AsUpgradeFormatVersionUpdate() (value UpgradeFormatVersionUpdate, err error) {
 	return codec.As[UpgradeFormatVersionUpdate](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"upgrade-format-version"}, Required: []string{"action"}})
 }
 
-// FromUpgradeFormatVersionUpdate sets the union to value, with the discriminator "upgrade-format-version".
+// FromUpgradeFormatVersionUpdate sets the union to value, with the discriminator
+// "upgrade-format-version".
 func (t *ViewUpdate) FromUpgradeFormatVersionUpdate(value UpgradeFormatVersionUpdate) error {
 	return codec.From(&t.union, value, "action", "upgrade-format-version")
 }
 
-// AsAddSchemaUpdate decodes the union as a AddSchemaUpdate. It returns an error for any other variant.
+// AsAddSchemaUpdate returns the union's AddSchemaUpdate variant, or an error if it holds another.
 func (t ViewUpdate) AsAddSchemaUpdate() (value AddSchemaUpdate, err error) {
 	return codec.As[AddSchemaUpdate](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"add-schema"}, Required: []string{"action"}})
@@ -5729,7 +5855,8 @@ func (t *ViewUpdate) FromAddSchemaUpdate(value AddSchemaUpdate) error {
 	return codec.From(&t.union, value, "action", "add-schema")
 }
 
-// AsSetLocationUpdate decodes the union as a SetLocationUpdate. It returns an error for any other variant.
+// AsSetLocationUpdate returns the union's SetLocationUpdate variant, or an error if it holds
+// another.
 func (t ViewUpdate) AsSetLocationUpdate() (value SetLocationUpdate, err error) {
 	return codec.As[SetLocationUpdate](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"set-location"}, Required: []string{"action"}})
@@ -5740,7 +5867,8 @@ func (t *ViewUpdate) FromSetLocationUpdate(value SetLocationUpdate) error {
 	return codec.From(&t.union, value, "action", "set-location")
 }
 
-// AsSetPropertiesUpdate decodes the union as a SetPropertiesUpdate. It returns an error for any other variant.
+// AsSetPropertiesUpdate returns the union's SetPropertiesUpdate variant, or an error if it holds
+// another.
 func (t ViewUpdate) AsSetPropertiesUpdate() (value SetPropertiesUpdate, err error) {
 	return codec.As[SetPropertiesUpdate](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"set-properties"}, Required: []string{"action"}})
@@ -5751,7 +5879,8 @@ func (t *ViewUpdate) FromSetPropertiesUpdate(value SetPropertiesUpdate) error {
 	return codec.From(&t.union, value, "action", "set-properties")
 }
 
-// AsRemovePropertiesUpdate decodes the union as a RemovePropertiesUpdate. It returns an error for any other variant.
+// AsRemovePropertiesUpdate returns the union's RemovePropertiesUpdate variant, or an error if it
+// holds another.
 func (t ViewUpdate) AsRemovePropertiesUpdate() (value RemovePropertiesUpdate, err error) {
 	return codec.As[RemovePropertiesUpdate](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"remove-properties"}, Required: []string{"action"}})
@@ -5762,7 +5891,8 @@ func (t *ViewUpdate) FromRemovePropertiesUpdate(value RemovePropertiesUpdate) er
 	return codec.From(&t.union, value, "action", "remove-properties")
 }
 
-// AsAddViewVersionUpdate decodes the union as a AddViewVersionUpdate. It returns an error for any other variant.
+// AsAddViewVersionUpdate returns the union's AddViewVersionUpdate variant, or an error if it holds
+// another.
 func (t ViewUpdate) AsAddViewVersionUpdate() (value AddViewVersionUpdate, err error) {
 	return codec.As[AddViewVersionUpdate](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"add-view-version"}, Required: []string{"action"}})
@@ -5773,18 +5903,20 @@ func (t *ViewUpdate) FromAddViewVersionUpdate(value AddViewVersionUpdate) error 
 	return codec.From(&t.union, value, "action", "add-view-version")
 }
 
-// AsSetCurrentViewVersionUpdate decodes the union as a SetCurrentViewVersionUpdate. It returns an error for any other variant.
+// AsSetCurrentViewVersionUpdate returns the union's SetCurrentViewVersionUpdate variant, or an
+// error if it holds another.
 func (t ViewUpdate) AsSetCurrentViewVersionUpdate() (value SetCurrentViewVersionUpdate, err error) {
 	return codec.As[SetCurrentViewVersionUpdate](t.union,
 		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"set-current-view-version"}, Required: []string{"action"}})
 }
 
-// FromSetCurrentViewVersionUpdate sets the union to value, with the discriminator "set-current-view-version".
+// FromSetCurrentViewVersionUpdate sets the union to value, with the discriminator
+// "set-current-view-version".
 func (t *ViewUpdate) FromSetCurrentViewVersionUpdate(value SetCurrentViewVersionUpdate) error {
 	return codec.From(&t.union, value, "action", "set-current-view-version")
 }
 
-// Discriminator returns the value of action, which identifies the union's variant.
+// Discriminator returns the "action" property, which identifies the union's variant.
 func (t ViewUpdate) Discriminator() (string, error) {
 	return codec.Discriminator(t.union, "action")
 }
@@ -5816,8 +5948,8 @@ func (t ViewUpdate) ValueByDiscriminator() (any, error) {
 	return nil, errors.New("unknown discriminator value: " + value)
 }
 
-// ViewUpdateVisitor has a method for each variant of ViewUpdate. If a new spec adds a
-// variant, the compiler reports each implementation that lacks its method.
+// ViewUpdateVisitor has a method for each variant of ViewUpdate. If a spec update adds a variant,
+// the compiler reports each implementation that lacks its method.
 type ViewUpdateVisitor interface {
 	VisitAssignUUIDUpdate(AssignUUIDUpdate) error
 	VisitUpgradeFormatVersionUpdate(UpgradeFormatVersionUpdate) error
@@ -5829,7 +5961,8 @@ type ViewUpdateVisitor interface {
 	VisitSetCurrentViewVersionUpdate(SetCurrentViewVersionUpdate) error
 }
 
-// Visit calls the visitor's method for the variant that the discriminator names, and returns its error.
+// Visit calls the visitor's method for the variant that the discriminator names, and returns its
+// error.
 func (t ViewUpdate) Visit(visitor ViewUpdateVisitor) error {
 	value, err := t.Discriminator()
 	if err != nil {
@@ -5856,7 +5989,7 @@ func (t ViewUpdate) Visit(visitor ViewUpdateVisitor) error {
 	return errors.New("unknown discriminator value: " + value)
 }
 
-// ViewUpdateFuncs is a ViewUpdateVisitor built from optional per-variant functions.
+// ViewUpdateFuncs implements ViewUpdateVisitor with an optional function for each variant.
 type ViewUpdateFuncs struct {
 	AssignUUIDUpdate            func(AssignUUIDUpdate) error
 	UpgradeFormatVersionUpdate  func(UpgradeFormatVersionUpdate) error
@@ -5867,7 +6000,8 @@ type ViewUpdateFuncs struct {
 	AddViewVersionUpdate        func(AddViewVersionUpdate) error
 	SetCurrentViewVersionUpdate func(SetCurrentViewVersionUpdate) error
 
-	// Other is called with the name of any variant that has no function. If it is nil, that variant is a 400 error.
+	// Other is called with the name of any variant that has no function. If it is nil, such a
+	// variant causes a 400 error.
 	Other func(variant string) error
 }
 

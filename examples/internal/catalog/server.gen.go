@@ -8,11 +8,11 @@ import (
 	"github.com/onceberg/onceberg/runtime/codec"
 )
 
-// API holds one function per operation. Operations whose function is nil return 501.
-// To control the status of an error response, return
-// a *runtime.Error or an *echo.HTTPError.
-// Clients recognize the errors listed on each field. An error without a type defaults to the
-// first type listed for its status.
+// API holds one function per operation. An operation whose function is nil returns 501. To control
+// the status of an error response, return a *runtime.Error or an *echo.HTTPError.
+//
+// Clients recognize the errors listed on each field. An error without a type defaults to the first
+// type listed for its status.
 type API struct {
 	// Returns client settings and the list of supported endpoints.
 	// GET /v1/config
@@ -21,7 +21,8 @@ type API struct {
 	// Clients expect these errors:
 	//   - 404 NoSuchWarehouseException if the warehouse does not exist
 	GetConfig func(context.Context, GetConfigInput) (*CatalogConfig, error)
-	// Exchanges credentials or a token for an access token; new servers use an identity provider instead.
+	// Exchanges credentials or a token for an access token; new servers use an identity provider
+	// instead.
 	// POST /v1/oauth/tokens
 	// Takes no idempotency key, so a retry runs it again.
 	// The spec declares these 4xx errors: 400, 401.
@@ -152,7 +153,8 @@ type API struct {
 	//
 	// Clients expect these errors:
 	//   - 404 NoSuchTableException if the table does not exist
-	//   - 409 CommitFailedException if a requirement is not met, or a concurrent commit was applied first
+	//   - 409 CommitFailedException if a requirement is not met, or a concurrent commit was applied
+	//     first
 	UpdateTable func(context.Context, UpdateTableInput) (*CommitTableResponse, error)
 	// Removes a table, and deletes its files if the client requests it.
 	// DELETE /v1/{prefix}/namespaces/{namespace}/tables/{table}
@@ -211,7 +213,8 @@ type API struct {
 	//
 	// Clients expect these errors:
 	//   - 404 NoSuchTableException if one of the tables does not exist
-	//   - 409 CommitFailedException if a requirement is not met, or a concurrent commit was applied first
+	//   - 409 CommitFailedException if a requirement is not met, or a concurrent commit was applied
+	//     first
 	CommitTransaction func(context.Context, CommitTransactionInput) error
 	// Lists the views in a namespace, with pagination.
 	// GET /v1/{prefix}/namespaces/{namespace}/views
@@ -241,7 +244,8 @@ type API struct {
 	//
 	// Clients expect these errors:
 	//   - 404 NoSuchViewException if the view does not exist
-	//   - 409 CommitFailedException if a requirement is not met, or a concurrent commit was applied first
+	//   - 409 CommitFailedException if a requirement is not met, or a concurrent commit was applied
+	//     first
 	ReplaceView func(context.Context, ReplaceViewInput) (*LoadViewResult, error)
 	// Removes a view.
 	// DELETE /v1/{prefix}/namespaces/{namespace}/views/{view}
@@ -276,29 +280,31 @@ type API struct {
 	RegisterView func(context.Context, RegisterViewInput) (*LoadViewResult, error)
 }
 
-// GetConfigInput is the input of GetConfig.
+// GetConfigInput is the input to API.GetConfig.
 type GetConfigInput struct {
-	// warehouse names the warehouse that the client wants to use.
+	// Warehouse names the warehouse that the client wants to use.
 	Warehouse *string `query:"warehouse"`
 }
 
-// GetTokenInput is the input of GetToken.
+// GetTokenInput is the input to API.GetToken.
 type GetTokenInput struct {
 	Body OAuthTokenRequest `body:"application/x-www-form-urlencoded"`
 }
 
-// ListNamespacesInput is the input of ListNamespaces.
+// ListNamespacesInput is the input to API.ListNamespaces.
 type ListNamespacesInput struct {
-	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	// Prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
 	Prefix string `path:"prefix"`
-	// pageSize limits the number of entries per page; it applies only with a pageToken.
+	// PageSize limits the number of entries per page; it applies only with a pageToken.
 	PageSize *int64 `query:"pageSize"`
-	// pageToken is empty for the first page and the previous next-page-token after that; if it is nil, return all entries.
+	// PageToken is empty for the first page and the previous next-page-token after that; if it is
+	// nil, return all entries.
 	PageToken *string `query:"pageToken"`
-	// parent names the namespace whose children the client wants; it is nil for the top level.
+	// Parent names the namespace whose children the client wants; it is nil for the top level.
 	Parent *string `query:"parent"`
 
-	// Splitter holds the server's namespace-separator. It is zero with the default separator.
+	// Splitter splits namespaces at the server's namespace-separator. Its zero value uses the
+	// default separator.
 	Splitter codec.Levels `json:"-"`
 }
 
@@ -310,21 +316,22 @@ func (t ListNamespacesInput) ParentLevels() []string {
 	return t.Splitter.Split(*t.Parent)
 }
 
-// CreateNamespaceInput is the input of CreateNamespace.
+// CreateNamespaceInput is the input to API.CreateNamespace.
 type CreateNamespaceInput struct {
-	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	// Prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
 	Prefix string                 `path:"prefix"`
 	Body   CreateNamespaceRequest `shape:"CreateNamespaceRequest"`
 }
 
-// LoadNamespaceMetadataInput is the input of LoadNamespaceMetadata.
+// LoadNamespaceMetadataInput is the input to API.LoadNamespaceMetadata.
 type LoadNamespaceMetadataInput struct {
-	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	// Prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
 	Prefix string `path:"prefix"`
-	// namespace contains the namespace's levels, separated by the byte 0x1F.
+	// Namespace contains the namespace's levels, separated by the byte 0x1F.
 	Namespace string `path:"namespace"`
 
-	// Splitter holds the server's namespace-separator. It is zero with the default separator.
+	// Splitter splits namespaces at the server's namespace-separator. Its zero value uses the
+	// default separator.
 	Splitter codec.Levels `json:"-"`
 }
 
@@ -333,14 +340,15 @@ func (t LoadNamespaceMetadataInput) NamespaceLevels() []string {
 	return t.Splitter.Split(t.Namespace)
 }
 
-// DropNamespaceInput is the input of DropNamespace.
+// DropNamespaceInput is the input to API.DropNamespace.
 type DropNamespaceInput struct {
-	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	// Prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
 	Prefix string `path:"prefix"`
-	// namespace contains the namespace's levels, separated by the byte 0x1F.
+	// Namespace contains the namespace's levels, separated by the byte 0x1F.
 	Namespace string `path:"namespace"`
 
-	// Splitter holds the server's namespace-separator. It is zero with the default separator.
+	// Splitter splits namespaces at the server's namespace-separator. Its zero value uses the
+	// default separator.
 	Splitter codec.Levels `json:"-"`
 }
 
@@ -349,14 +357,15 @@ func (t DropNamespaceInput) NamespaceLevels() []string {
 	return t.Splitter.Split(t.Namespace)
 }
 
-// NamespaceExistsInput is the input of NamespaceExists.
+// NamespaceExistsInput is the input to API.NamespaceExists.
 type NamespaceExistsInput struct {
-	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	// Prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
 	Prefix string `path:"prefix"`
-	// namespace contains the namespace's levels, separated by the byte 0x1F.
+	// Namespace contains the namespace's levels, separated by the byte 0x1F.
 	Namespace string `path:"namespace"`
 
-	// Splitter holds the server's namespace-separator. It is zero with the default separator.
+	// Splitter splits namespaces at the server's namespace-separator. Its zero value uses the
+	// default separator.
 	Splitter codec.Levels `json:"-"`
 }
 
@@ -365,15 +374,16 @@ func (t NamespaceExistsInput) NamespaceLevels() []string {
 	return t.Splitter.Split(t.Namespace)
 }
 
-// UpdatePropertiesInput is the input of UpdateProperties.
+// UpdatePropertiesInput is the input to API.UpdateProperties.
 type UpdatePropertiesInput struct {
-	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	// Prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
 	Prefix string `path:"prefix"`
-	// namespace contains the namespace's levels, separated by the byte 0x1F.
+	// Namespace contains the namespace's levels, separated by the byte 0x1F.
 	Namespace string                           `path:"namespace"`
 	Body      UpdateNamespacePropertiesRequest `shape:"UpdateNamespacePropertiesRequest"`
 
-	// Splitter holds the server's namespace-separator. It is zero with the default separator.
+	// Splitter splits namespaces at the server's namespace-separator. Its zero value uses the
+	// default separator.
 	Splitter codec.Levels `json:"-"`
 }
 
@@ -382,18 +392,20 @@ func (t UpdatePropertiesInput) NamespaceLevels() []string {
 	return t.Splitter.Split(t.Namespace)
 }
 
-// ListTablesInput is the input of ListTables.
+// ListTablesInput is the input to API.ListTables.
 type ListTablesInput struct {
-	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	// Prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
 	Prefix string `path:"prefix"`
-	// namespace contains the namespace's levels, separated by the byte 0x1F.
+	// Namespace contains the namespace's levels, separated by the byte 0x1F.
 	Namespace string `path:"namespace"`
-	// pageSize limits the number of entries per page; it applies only with a pageToken.
+	// PageSize limits the number of entries per page; it applies only with a pageToken.
 	PageSize *int64 `query:"pageSize"`
-	// pageToken is empty for the first page and the previous next-page-token after that; if it is nil, return all entries.
+	// PageToken is empty for the first page and the previous next-page-token after that; if it is
+	// nil, return all entries.
 	PageToken *string `query:"pageToken"`
 
-	// Splitter holds the server's namespace-separator. It is zero with the default separator.
+	// Splitter splits namespaces at the server's namespace-separator. Its zero value uses the
+	// default separator.
 	Splitter codec.Levels `json:"-"`
 }
 
@@ -402,17 +414,19 @@ func (t ListTablesInput) NamespaceLevels() []string {
 	return t.Splitter.Split(t.Namespace)
 }
 
-// CreateTableInput is the input of CreateTable.
+// CreateTableInput is the input to API.CreateTable.
 type CreateTableInput struct {
-	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	// Prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
 	Prefix string `path:"prefix"`
-	// namespace contains the namespace's levels, separated by the byte 0x1F.
+	// Namespace contains the namespace's levels, separated by the byte 0x1F.
 	Namespace string `path:"namespace"`
-	// X-Iceberg-Access-Delegation lists the file access mechanisms that the client supports; the server may ignore them.
+	// XIcebergAccessDelegation lists the file access mechanisms that the client supports; the
+	// server may ignore them.
 	XIcebergAccessDelegation []DataAccess       `header:"X-Iceberg-Access-Delegation"`
 	Body                     CreateTableRequest `shape:"CreateTableRequest"`
 
-	// Splitter holds the server's namespace-separator. It is zero with the default separator.
+	// Splitter splits namespaces at the server's namespace-separator. Its zero value uses the
+	// default separator.
 	Splitter codec.Levels `json:"-"`
 }
 
@@ -421,18 +435,20 @@ func (t CreateTableInput) NamespaceLevels() []string {
 	return t.Splitter.Split(t.Namespace)
 }
 
-// ListFunctionsInput is the input of ListFunctions.
+// ListFunctionsInput is the input to API.ListFunctions.
 type ListFunctionsInput struct {
-	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	// Prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
 	Prefix string `path:"prefix"`
-	// namespace contains the namespace's levels, separated by the byte 0x1F.
+	// Namespace contains the namespace's levels, separated by the byte 0x1F.
 	Namespace string `path:"namespace"`
-	// pageSize limits the number of entries per page; it applies only with a pageToken.
+	// PageSize limits the number of entries per page; it applies only with a pageToken.
 	PageSize *int64 `query:"pageSize"`
-	// pageToken is empty for the first page and the previous next-page-token after that; if it is nil, return all entries.
+	// PageToken is empty for the first page and the previous next-page-token after that; if it is
+	// nil, return all entries.
 	PageToken *string `query:"pageToken"`
 
-	// Splitter holds the server's namespace-separator. It is zero with the default separator.
+	// Splitter splits namespaces at the server's namespace-separator. Its zero value uses the
+	// default separator.
 	Splitter codec.Levels `json:"-"`
 }
 
@@ -441,16 +457,17 @@ func (t ListFunctionsInput) NamespaceLevels() []string {
 	return t.Splitter.Split(t.Namespace)
 }
 
-// LoadFunctionInput is the input of LoadFunction.
+// LoadFunctionInput is the input to API.LoadFunction.
 type LoadFunctionInput struct {
-	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	// Prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
 	Prefix string `path:"prefix"`
-	// namespace contains the namespace's levels, separated by the byte 0x1F.
+	// Namespace contains the namespace's levels, separated by the byte 0x1F.
 	Namespace string `path:"namespace"`
-	// function names the function within its namespace.
+	// Function names the function within its namespace.
 	Function string `path:"function"`
 
-	// Splitter holds the server's namespace-separator. It is zero with the default separator.
+	// Splitter splits namespaces at the server's namespace-separator. Its zero value uses the
+	// default separator.
 	Splitter codec.Levels `json:"-"`
 }
 
@@ -459,19 +476,21 @@ func (t LoadFunctionInput) NamespaceLevels() []string {
 	return t.Splitter.Split(t.Namespace)
 }
 
-// PlanTableScanInput is the input of PlanTableScan.
+// PlanTableScanInput is the input to API.PlanTableScan.
 type PlanTableScanInput struct {
-	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	// Prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
 	Prefix string `path:"prefix"`
-	// namespace contains the namespace's levels, separated by the byte 0x1F.
+	// Namespace contains the namespace's levels, separated by the byte 0x1F.
 	Namespace string `path:"namespace"`
-	// table names the table within its namespace.
+	// Table names the table within its namespace.
 	Table string `path:"table"`
-	// X-Iceberg-Access-Delegation lists the file access mechanisms that the client supports; the server may ignore them.
+	// XIcebergAccessDelegation lists the file access mechanisms that the client supports; the
+	// server may ignore them.
 	XIcebergAccessDelegation []DataAccess          `header:"X-Iceberg-Access-Delegation"`
 	Body                     *PlanTableScanRequest `shape:"PlanTableScanRequest"`
 
-	// Splitter holds the server's namespace-separator. It is zero with the default separator.
+	// Splitter splits namespaces at the server's namespace-separator. Its zero value uses the
+	// default separator.
 	Splitter codec.Levels `json:"-"`
 }
 
@@ -480,20 +499,22 @@ func (t PlanTableScanInput) NamespaceLevels() []string {
 	return t.Splitter.Split(t.Namespace)
 }
 
-// FetchPlanningResultInput is the input of FetchPlanningResult.
+// FetchPlanningResultInput is the input to API.FetchPlanningResult.
 type FetchPlanningResultInput struct {
-	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	// Prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
 	Prefix string `path:"prefix"`
-	// namespace contains the namespace's levels, separated by the byte 0x1F.
+	// Namespace contains the namespace's levels, separated by the byte 0x1F.
 	Namespace string `path:"namespace"`
-	// table names the table within its namespace.
+	// Table names the table within its namespace.
 	Table string `path:"table"`
-	// plan-id identifies a plan started by planTableScan.
+	// PlanID identifies a plan started by planTableScan.
 	PlanID string `path:"plan-id"`
-	// X-Iceberg-Access-Delegation lists the file access mechanisms that the client supports; the server may ignore them.
+	// XIcebergAccessDelegation lists the file access mechanisms that the client supports; the
+	// server may ignore them.
 	XIcebergAccessDelegation []DataAccess `header:"X-Iceberg-Access-Delegation"`
 
-	// Splitter holds the server's namespace-separator. It is zero with the default separator.
+	// Splitter splits namespaces at the server's namespace-separator. Its zero value uses the
+	// default separator.
 	Splitter codec.Levels `json:"-"`
 }
 
@@ -502,20 +523,22 @@ func (t FetchPlanningResultInput) NamespaceLevels() []string {
 	return t.Splitter.Split(t.Namespace)
 }
 
-// CancelPlanningInput is the input of CancelPlanning.
+// CancelPlanningInput is the input to API.CancelPlanning.
 type CancelPlanningInput struct {
-	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	// Prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
 	Prefix string `path:"prefix"`
-	// namespace contains the namespace's levels, separated by the byte 0x1F.
+	// Namespace contains the namespace's levels, separated by the byte 0x1F.
 	Namespace string `path:"namespace"`
-	// table names the table within its namespace.
+	// Table names the table within its namespace.
 	Table string `path:"table"`
-	// plan-id identifies a plan started by planTableScan.
+	// PlanID identifies a plan started by planTableScan.
 	PlanID string `path:"plan-id"`
-	// X-Iceberg-Access-Delegation lists the file access mechanisms that the client supports; the server may ignore them.
+	// XIcebergAccessDelegation lists the file access mechanisms that the client supports; the
+	// server may ignore them.
 	XIcebergAccessDelegation []DataAccess `header:"X-Iceberg-Access-Delegation"`
 
-	// Splitter holds the server's namespace-separator. It is zero with the default separator.
+	// Splitter splits namespaces at the server's namespace-separator. Its zero value uses the
+	// default separator.
 	Splitter codec.Levels `json:"-"`
 }
 
@@ -524,17 +547,18 @@ func (t CancelPlanningInput) NamespaceLevels() []string {
 	return t.Splitter.Split(t.Namespace)
 }
 
-// FetchScanTasksInput is the input of FetchScanTasks.
+// FetchScanTasksInput is the input to API.FetchScanTasks.
 type FetchScanTasksInput struct {
-	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	// Prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
 	Prefix string `path:"prefix"`
-	// namespace contains the namespace's levels, separated by the byte 0x1F.
+	// Namespace contains the namespace's levels, separated by the byte 0x1F.
 	Namespace string `path:"namespace"`
-	// table names the table within its namespace.
+	// Table names the table within its namespace.
 	Table string                 `path:"table"`
 	Body  *FetchScanTasksRequest `shape:"FetchScanTasksRequest"`
 
-	// Splitter holds the server's namespace-separator. It is zero with the default separator.
+	// Splitter splits namespaces at the server's namespace-separator. Its zero value uses the
+	// default separator.
 	Splitter codec.Levels `json:"-"`
 }
 
@@ -543,17 +567,19 @@ func (t FetchScanTasksInput) NamespaceLevels() []string {
 	return t.Splitter.Split(t.Namespace)
 }
 
-// RegisterTableInput is the input of RegisterTable.
+// RegisterTableInput is the input to API.RegisterTable.
 type RegisterTableInput struct {
-	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	// Prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
 	Prefix string `path:"prefix"`
-	// namespace contains the namespace's levels, separated by the byte 0x1F.
+	// Namespace contains the namespace's levels, separated by the byte 0x1F.
 	Namespace string `path:"namespace"`
-	// X-Iceberg-Access-Delegation lists the file access mechanisms that the client supports; the server may ignore them.
+	// XIcebergAccessDelegation lists the file access mechanisms that the client supports; the
+	// server may ignore them.
 	XIcebergAccessDelegation []DataAccess         `header:"X-Iceberg-Access-Delegation"`
 	Body                     RegisterTableRequest `shape:"RegisterTableRequest"`
 
-	// Splitter holds the server's namespace-separator. It is zero with the default separator.
+	// Splitter splits namespaces at the server's namespace-separator. Its zero value uses the
+	// default separator.
 	Splitter codec.Levels `json:"-"`
 }
 
@@ -562,24 +588,27 @@ func (t RegisterTableInput) NamespaceLevels() []string {
 	return t.Splitter.Split(t.Namespace)
 }
 
-// LoadTableInput is the input of LoadTable.
+// LoadTableInput is the input to API.LoadTable.
 type LoadTableInput struct {
-	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	// Prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
 	Prefix string `path:"prefix"`
-	// namespace contains the namespace's levels, separated by the byte 0x1F.
+	// Namespace contains the namespace's levels, separated by the byte 0x1F.
 	Namespace string `path:"namespace"`
-	// table names the table within its namespace.
+	// Table names the table within its namespace.
 	Table string `path:"table"`
-	// referenced-by lists the views through which the client reached this object, outermost first.
+	// ReferencedBy lists the views through which the client reached this object, outermost first.
 	ReferencedBy *string `query:"referenced-by"`
-	// snapshots selects all snapshots of the table (the default), or only those of its branches and tags.
+	// Snapshots selects all snapshots of the table (the default), or only those of its branches and
+	// tags.
 	Snapshots *LoadTableSnapshots `query:"snapshots"`
-	// If-None-Match holds the ETag of the client's cached version; runtime.NotModified compares it.
+	// IfNoneMatch holds the ETag of the client's cached version; runtime.NotModified compares it.
 	IfNoneMatch *string `header:"If-None-Match"`
-	// X-Iceberg-Access-Delegation lists the file access mechanisms that the client supports; the server may ignore them.
+	// XIcebergAccessDelegation lists the file access mechanisms that the client supports; the
+	// server may ignore them.
 	XIcebergAccessDelegation []DataAccess `header:"X-Iceberg-Access-Delegation"`
 
-	// Splitter holds the server's namespace-separator. It is zero with the default separator.
+	// Splitter splits namespaces at the server's namespace-separator. Its zero value uses the
+	// default separator.
 	Splitter codec.Levels `json:"-"`
 }
 
@@ -588,17 +617,18 @@ func (t LoadTableInput) NamespaceLevels() []string {
 	return t.Splitter.Split(t.Namespace)
 }
 
-// UpdateTableInput is the input of UpdateTable.
+// UpdateTableInput is the input to API.UpdateTable.
 type UpdateTableInput struct {
-	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	// Prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
 	Prefix string `path:"prefix"`
-	// namespace contains the namespace's levels, separated by the byte 0x1F.
+	// Namespace contains the namespace's levels, separated by the byte 0x1F.
 	Namespace string `path:"namespace"`
-	// table names the table within its namespace.
+	// Table names the table within its namespace.
 	Table string             `path:"table"`
 	Body  CommitTableRequest `shape:"CommitTableRequest"`
 
-	// Splitter holds the server's namespace-separator. It is zero with the default separator.
+	// Splitter splits namespaces at the server's namespace-separator. Its zero value uses the
+	// default separator.
 	Splitter codec.Levels `json:"-"`
 }
 
@@ -607,18 +637,19 @@ func (t UpdateTableInput) NamespaceLevels() []string {
 	return t.Splitter.Split(t.Namespace)
 }
 
-// DropTableInput is the input of DropTable.
+// DropTableInput is the input to API.DropTable.
 type DropTableInput struct {
-	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	// Prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
 	Prefix string `path:"prefix"`
-	// namespace contains the namespace's levels, separated by the byte 0x1F.
+	// Namespace contains the namespace's levels, separated by the byte 0x1F.
 	Namespace string `path:"namespace"`
-	// table names the table within its namespace.
+	// Table names the table within its namespace.
 	Table string `path:"table"`
-	// purgeRequested is true if the client also wants the table's files to be deleted.
+	// PurgeRequested is true if the client also wants the table's files to be deleted.
 	PurgeRequested *bool `query:"purgeRequested"` // defaults to false.
 
-	// Splitter holds the server's namespace-separator. It is zero with the default separator.
+	// Splitter splits namespaces at the server's namespace-separator. Its zero value uses the
+	// default separator.
 	Splitter codec.Levels `json:"-"`
 }
 
@@ -627,7 +658,7 @@ func (t DropTableInput) NamespaceLevels() []string {
 	return t.Splitter.Split(t.Namespace)
 }
 
-// GetPurgeRequested returns PurgeRequested, or the default false if it is absent.
+// GetPurgeRequested returns PurgeRequested, or its default of false if it is nil.
 func (t DropTableInput) GetPurgeRequested() bool {
 	if t.PurgeRequested == nil {
 		return false
@@ -635,16 +666,17 @@ func (t DropTableInput) GetPurgeRequested() bool {
 	return *t.PurgeRequested
 }
 
-// TableExistsInput is the input of TableExists.
+// TableExistsInput is the input to API.TableExists.
 type TableExistsInput struct {
-	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	// Prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
 	Prefix string `path:"prefix"`
-	// namespace contains the namespace's levels, separated by the byte 0x1F.
+	// Namespace contains the namespace's levels, separated by the byte 0x1F.
 	Namespace string `path:"namespace"`
-	// table names the table within its namespace.
+	// Table names the table within its namespace.
 	Table string `path:"table"`
 
-	// Splitter holds the server's namespace-separator. It is zero with the default separator.
+	// Splitter splits namespaces at the server's namespace-separator. Its zero value uses the
+	// default separator.
 	Splitter codec.Levels `json:"-"`
 }
 
@@ -653,16 +685,17 @@ func (t TableExistsInput) NamespaceLevels() []string {
 	return t.Splitter.Split(t.Namespace)
 }
 
-// UnregisterTableInput is the input of UnregisterTable.
+// UnregisterTableInput is the input to API.UnregisterTable.
 type UnregisterTableInput struct {
-	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	// Prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
 	Prefix string `path:"prefix"`
-	// namespace contains the namespace's levels, separated by the byte 0x1F.
+	// Namespace contains the namespace's levels, separated by the byte 0x1F.
 	Namespace string `path:"namespace"`
-	// table names the table within its namespace.
+	// Table names the table within its namespace.
 	Table string `path:"table"`
 
-	// Splitter holds the server's namespace-separator. It is zero with the default separator.
+	// Splitter splits namespaces at the server's namespace-separator. Its zero value uses the
+	// default separator.
 	Splitter codec.Levels `json:"-"`
 }
 
@@ -671,20 +704,21 @@ func (t UnregisterTableInput) NamespaceLevels() []string {
 	return t.Splitter.Split(t.Namespace)
 }
 
-// LoadCredentialsInput is the input of LoadCredentials.
+// LoadCredentialsInput is the input to API.LoadCredentials.
 type LoadCredentialsInput struct {
-	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	// Prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
 	Prefix string `path:"prefix"`
-	// namespace contains the namespace's levels, separated by the byte 0x1F.
+	// Namespace contains the namespace's levels, separated by the byte 0x1F.
 	Namespace string `path:"namespace"`
-	// table names the table within its namespace.
+	// Table names the table within its namespace.
 	Table string `path:"table"`
-	// planId identifies the plan whose files the client wants to read.
+	// PlanID identifies the plan whose files the client wants to read.
 	PlanID *string `query:"planId"`
-	// referenced-by lists the views through which the client reached this object, outermost first.
+	// ReferencedBy lists the views through which the client reached this object, outermost first.
 	ReferencedBy *string `query:"referenced-by"`
 
-	// Splitter holds the server's namespace-separator. It is zero with the default separator.
+	// Splitter splits namespaces at the server's namespace-separator. Its zero value uses the
+	// default separator.
 	Splitter codec.Levels `json:"-"`
 }
 
@@ -693,17 +727,18 @@ func (t LoadCredentialsInput) NamespaceLevels() []string {
 	return t.Splitter.Split(t.Namespace)
 }
 
-// SignRequestInput is the input of SignRequest.
+// SignRequestInput is the input to API.SignRequest.
 type SignRequestInput struct {
-	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	// Prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
 	Prefix string `path:"prefix"`
-	// namespace contains the namespace's levels, separated by the byte 0x1F.
+	// Namespace contains the namespace's levels, separated by the byte 0x1F.
 	Namespace string `path:"namespace"`
-	// table names the table within its namespace.
+	// Table names the table within its namespace.
 	Table string            `path:"table"`
 	Body  RemoteSignRequest `shape:"RemoteSignRequest"`
 
-	// Splitter holds the server's namespace-separator. It is zero with the default separator.
+	// Splitter splits namespaces at the server's namespace-separator. Its zero value uses the
+	// default separator.
 	Splitter codec.Levels `json:"-"`
 }
 
@@ -712,24 +747,25 @@ func (t SignRequestInput) NamespaceLevels() []string {
 	return t.Splitter.Split(t.Namespace)
 }
 
-// RenameTableInput is the input of RenameTable.
+// RenameTableInput is the input to API.RenameTable.
 type RenameTableInput struct {
-	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	// Prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
 	Prefix string             `path:"prefix"`
 	Body   RenameTableRequest `shape:"RenameTableRequest"`
 }
 
-// ReportMetricsInput is the input of ReportMetrics.
+// ReportMetricsInput is the input to API.ReportMetrics.
 type ReportMetricsInput struct {
-	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	// Prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
 	Prefix string `path:"prefix"`
-	// namespace contains the namespace's levels, separated by the byte 0x1F.
+	// Namespace contains the namespace's levels, separated by the byte 0x1F.
 	Namespace string `path:"namespace"`
-	// table names the table within its namespace.
+	// Table names the table within its namespace.
 	Table string               `path:"table"`
 	Body  ReportMetricsRequest `shape:"ReportMetricsRequest"`
 
-	// Splitter holds the server's namespace-separator. It is zero with the default separator.
+	// Splitter splits namespaces at the server's namespace-separator. Its zero value uses the
+	// default separator.
 	Splitter codec.Levels `json:"-"`
 }
 
@@ -738,25 +774,27 @@ func (t ReportMetricsInput) NamespaceLevels() []string {
 	return t.Splitter.Split(t.Namespace)
 }
 
-// CommitTransactionInput is the input of CommitTransaction.
+// CommitTransactionInput is the input to API.CommitTransaction.
 type CommitTransactionInput struct {
-	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	// Prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
 	Prefix string                   `path:"prefix"`
 	Body   CommitTransactionRequest `shape:"CommitTransactionRequest"`
 }
 
-// ListViewsInput is the input of ListViews.
+// ListViewsInput is the input to API.ListViews.
 type ListViewsInput struct {
-	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	// Prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
 	Prefix string `path:"prefix"`
-	// namespace contains the namespace's levels, separated by the byte 0x1F.
+	// Namespace contains the namespace's levels, separated by the byte 0x1F.
 	Namespace string `path:"namespace"`
-	// pageSize limits the number of entries per page; it applies only with a pageToken.
+	// PageSize limits the number of entries per page; it applies only with a pageToken.
 	PageSize *int64 `query:"pageSize"`
-	// pageToken is empty for the first page and the previous next-page-token after that; if it is nil, return all entries.
+	// PageToken is empty for the first page and the previous next-page-token after that; if it is
+	// nil, return all entries.
 	PageToken *string `query:"pageToken"`
 
-	// Splitter holds the server's namespace-separator. It is zero with the default separator.
+	// Splitter splits namespaces at the server's namespace-separator. Its zero value uses the
+	// default separator.
 	Splitter codec.Levels `json:"-"`
 }
 
@@ -765,15 +803,16 @@ func (t ListViewsInput) NamespaceLevels() []string {
 	return t.Splitter.Split(t.Namespace)
 }
 
-// CreateViewInput is the input of CreateView.
+// CreateViewInput is the input to API.CreateView.
 type CreateViewInput struct {
-	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	// Prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
 	Prefix string `path:"prefix"`
-	// namespace contains the namespace's levels, separated by the byte 0x1F.
+	// Namespace contains the namespace's levels, separated by the byte 0x1F.
 	Namespace string            `path:"namespace"`
 	Body      CreateViewRequest `shape:"CreateViewRequest"`
 
-	// Splitter holds the server's namespace-separator. It is zero with the default separator.
+	// Splitter splits namespaces at the server's namespace-separator. Its zero value uses the
+	// default separator.
 	Splitter codec.Levels `json:"-"`
 }
 
@@ -782,18 +821,19 @@ func (t CreateViewInput) NamespaceLevels() []string {
 	return t.Splitter.Split(t.Namespace)
 }
 
-// LoadViewInput is the input of LoadView.
+// LoadViewInput is the input to API.LoadView.
 type LoadViewInput struct {
-	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	// Prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
 	Prefix string `path:"prefix"`
-	// namespace contains the namespace's levels, separated by the byte 0x1F.
+	// Namespace contains the namespace's levels, separated by the byte 0x1F.
 	Namespace string `path:"namespace"`
-	// view names the view within its namespace.
+	// View names the view within its namespace.
 	View string `path:"view"`
-	// referenced-by lists the views through which the client reached this object, outermost first.
+	// ReferencedBy lists the views through which the client reached this object, outermost first.
 	ReferencedBy *string `query:"referenced-by"`
 
-	// Splitter holds the server's namespace-separator. It is zero with the default separator.
+	// Splitter splits namespaces at the server's namespace-separator. Its zero value uses the
+	// default separator.
 	Splitter codec.Levels `json:"-"`
 }
 
@@ -802,17 +842,18 @@ func (t LoadViewInput) NamespaceLevels() []string {
 	return t.Splitter.Split(t.Namespace)
 }
 
-// ReplaceViewInput is the input of ReplaceView.
+// ReplaceViewInput is the input to API.ReplaceView.
 type ReplaceViewInput struct {
-	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	// Prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
 	Prefix string `path:"prefix"`
-	// namespace contains the namespace's levels, separated by the byte 0x1F.
+	// Namespace contains the namespace's levels, separated by the byte 0x1F.
 	Namespace string `path:"namespace"`
-	// view names the view within its namespace.
+	// View names the view within its namespace.
 	View string            `path:"view"`
 	Body CommitViewRequest `shape:"CommitViewRequest"`
 
-	// Splitter holds the server's namespace-separator. It is zero with the default separator.
+	// Splitter splits namespaces at the server's namespace-separator. Its zero value uses the
+	// default separator.
 	Splitter codec.Levels `json:"-"`
 }
 
@@ -821,16 +862,17 @@ func (t ReplaceViewInput) NamespaceLevels() []string {
 	return t.Splitter.Split(t.Namespace)
 }
 
-// DropViewInput is the input of DropView.
+// DropViewInput is the input to API.DropView.
 type DropViewInput struct {
-	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	// Prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
 	Prefix string `path:"prefix"`
-	// namespace contains the namespace's levels, separated by the byte 0x1F.
+	// Namespace contains the namespace's levels, separated by the byte 0x1F.
 	Namespace string `path:"namespace"`
-	// view names the view within its namespace.
+	// View names the view within its namespace.
 	View string `path:"view"`
 
-	// Splitter holds the server's namespace-separator. It is zero with the default separator.
+	// Splitter splits namespaces at the server's namespace-separator. Its zero value uses the
+	// default separator.
 	Splitter codec.Levels `json:"-"`
 }
 
@@ -839,16 +881,17 @@ func (t DropViewInput) NamespaceLevels() []string {
 	return t.Splitter.Split(t.Namespace)
 }
 
-// ViewExistsInput is the input of ViewExists.
+// ViewExistsInput is the input to API.ViewExists.
 type ViewExistsInput struct {
-	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	// Prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
 	Prefix string `path:"prefix"`
-	// namespace contains the namespace's levels, separated by the byte 0x1F.
+	// Namespace contains the namespace's levels, separated by the byte 0x1F.
 	Namespace string `path:"namespace"`
-	// view names the view within its namespace.
+	// View names the view within its namespace.
 	View string `path:"view"`
 
-	// Splitter holds the server's namespace-separator. It is zero with the default separator.
+	// Splitter splits namespaces at the server's namespace-separator. Its zero value uses the
+	// default separator.
 	Splitter codec.Levels `json:"-"`
 }
 
@@ -857,22 +900,23 @@ func (t ViewExistsInput) NamespaceLevels() []string {
 	return t.Splitter.Split(t.Namespace)
 }
 
-// RenameViewInput is the input of RenameView.
+// RenameViewInput is the input to API.RenameView.
 type RenameViewInput struct {
-	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	// Prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
 	Prefix string             `path:"prefix"`
 	Body   RenameTableRequest `shape:"RenameTableRequest"`
 }
 
-// RegisterViewInput is the input of RegisterView.
+// RegisterViewInput is the input to API.RegisterView.
 type RegisterViewInput struct {
-	// prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
+	// Prefix selects a catalog on a server that has several; it is empty if the path has no prefix.
 	Prefix string `path:"prefix"`
-	// namespace contains the namespace's levels, separated by the byte 0x1F.
+	// Namespace contains the namespace's levels, separated by the byte 0x1F.
 	Namespace string              `path:"namespace"`
 	Body      RegisterViewRequest `shape:"RegisterViewRequest"`
 
-	// Splitter holds the server's namespace-separator. It is zero with the default separator.
+	// Splitter splits namespaces at the server's namespace-separator. Its zero value uses the
+	// default separator.
 	Splitter codec.Levels `json:"-"`
 }
 

@@ -9,7 +9,7 @@ import (
 // shapeChecker checks requests against the shapes.
 var shapeChecker = codec.NewChecker(shapes)
 
-// shapes describe the valid bodies and parameters. Handlers need them because a Go type
+// shapes describes the valid bodies and parameters. Handlers need them because a Go type
 // cannot distinguish a missing field from a zero value.
 var shapes = codec.Shapes{
 	"/components/schemas/Apply/properties/function": {
@@ -1419,8 +1419,8 @@ var shapes = codec.Shapes{
 	},
 }
 
-// exactChecker holds shapes with all of the spec's constraints. They tell similar union variants
-// apart, and describe idempotency keys and responses with writeOnly properties.
+// exactChecker applies all of the spec's constraints. It tells similar union variants apart,
+// validates idempotency keys, and removes writeOnly properties from responses.
 var exactChecker = codec.NewChecker(codec.Shapes{
 	"/components/schemas/Apply/properties/function": {
 		Types: codec.JSONString | codec.JSONArray | codec.JSONObject,

@@ -14,6 +14,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/onceberg/onceberg/generator/internal/godoc"
 )
 
 // Aliases returns formatted Go source with a deprecated declaration for each name that exists only
@@ -49,7 +51,7 @@ func Aliases(oldFiles, newFiles [][]byte, user TeamNames) (string, error) {
 	for _, name := range slices.Sorted(maps.Keys(m.aliases)) {
 		code.WriteString(m.aliases[name])
 	}
-	return code.String(), nil
+	return godoc.Wrap(code.String()), nil
 }
 
 // matcher walks the types of two packages in parallel.

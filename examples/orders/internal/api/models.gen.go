@@ -9,12 +9,14 @@ import (
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
+// Failure represents the Failure schema.
 type Failure struct {
 	InStock              *int64                     `json:"in-stock,omitempty"`
 	Reason               string                     `json:"reason"`
 	AdditionalProperties map[string]json.RawMessage `json:"-" models:"2"`
 }
 
+// Order represents the Order schema.
 type Order struct {
 	DoorCode *string `json:"door-code,omitempty"`
 	ID       *int64  `json:"id,omitempty"`
@@ -26,7 +28,7 @@ type Order struct {
 	AdditionalProperties map[string]json.RawMessage `json:"-" models:"2"`
 }
 
-// GetQuantity returns Quantity, or the default 1 if it is absent.
+// GetQuantity returns Quantity, or its default of 1 if it is nil.
 func (t Order) GetQuantity() int64 {
 	if t.Quantity == nil {
 		return 1

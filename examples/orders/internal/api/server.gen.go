@@ -8,9 +8,8 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// API holds one function per operation. Operations whose function is nil return 501.
-// To control the status of an error response, return
-// a *runtime.Error or an *echo.HTTPError.
+// API holds one function per operation. An operation whose function is nil returns 501. To control
+// the status of an error response, return a *runtime.Error or an *echo.HTTPError.
 type API struct {
 	// Order an item.
 	// POST /orders
@@ -27,7 +26,7 @@ type API struct {
 	RepeatOrder func(context.Context, RepeatOrderInput) error
 }
 
-// CreateOrderInput is the input of CreateOrder.
+// CreateOrderInput is the input to API.CreateOrder.
 type CreateOrderInput struct {
 	XShop       string  `header:"X-Shop"`
 	Traceparent *string `header:"traceparent"`
@@ -44,7 +43,7 @@ func CreateOrderErrorDefault(status int, body Failure) *runtime.Error {
 	return &runtime.Error{Status: status, Body: &body, MediaType: "application/json"}
 }
 
-// GetOrderInput is the input of GetOrder.
+// GetOrderInput is the input to API.GetOrder.
 type GetOrderInput struct {
 	ID int64 `path:"id"`
 }
@@ -54,7 +53,7 @@ func GetOrderErrorDefault(status int, body Failure) *runtime.Error {
 	return &runtime.Error{Status: status, Body: &body, MediaType: "application/json"}
 }
 
-// RepeatOrderInput is the input of RepeatOrder.
+// RepeatOrderInput is the input to API.RepeatOrder.
 type RepeatOrderInput struct {
 	ID int64 `path:"id"`
 }

@@ -1,0 +1,24 @@
+package godoc
+
+import (
+	"regexp"
+	"strings"
+)
+
+// directive matches text that a tool acts on if it starts a comment line, even after a space:
+// a deprecation notice, a build constraint, a marker such as +kubebuilder, or a linter suppression.
+// Other directives, such as go:generate and line, only count directly after the "//".
+var directive = regexp.MustCompile(`^([/\s]*)(Deprecated:|\+[a-z]\S*|nolint\b\S*|#nosec\b)`)
+
+// escape makes a directive at the start of a line ordinary text.
+func escape(line string) string {
+	match := directive.FindStringSubmatch(line)
+	if match == nil {
+		return line
+	}
+	replacement := `"` + match[2] + `"`
+	if match[2] == "Deprecated:" {
+		replacement = "(Deprecated)"
+	}
+	return match[1] + replacement + strings.TrimPrefix(line, match[0])
+}
