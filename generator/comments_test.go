@@ -185,6 +185,7 @@ paths:
     post:
       operationId: createOrder
       description: "deprecated: only\r\nin words\r\n\r\nMore."
+      parameters: [{name: sort, in: query, deprecated: true, description: The order, schema: {type: string}}]
       requestBody: {content: {application/json: {schema: {type: object, properties: {id: {$ref: '#/components/schemas/API'}}}}}}
       responses:
         200: {description: ok, content: {application/json: {schema: {$ref: '#/components/schemas/order'}}}}
@@ -232,6 +233,7 @@ func TestCommentsNameTheirSchema(t *testing.T) {
 			"const (":                  "// Possible values of OrderStatus.",
 			"Status ":                  `// Status defaults to "open".`,
 			"Note ":                    "// A note.\n// (Deprecated) the spec marks it as deprecated.",
+			"Sort ":                    "// The order.\n//\n// Deprecated: the spec marks it as deprecated.",
 			"Sku ":                     "// Deprecated: the spec marks it as deprecated.",
 			"CreateOrder func":         "// (Deprecated) only in words.\n// POST /orders\n// Takes no idempotency key, so a retry runs it again.",
 			"Tags ": "// Example:\n//\n//\t[\n//\t  \"a tag that is long enough\",\n//\t  \"to push the example past the limit\",\n" +

@@ -64,9 +64,9 @@ func (d templateData) HasContracts() bool {
 	})
 }
 
-// DocComment returns the doc comment for an input field, or "" if the spec has no description.
+// DocComment returns the doc comment for an input field, or "".
 func (f field) DocComment(summarized bool) string {
-	return godoc.FromMarkdown(describe(f.Name, f.Description, summarized))
+	return withDeprecation(godoc.FromMarkdown(describe(f.Name, f.Description, summarized)), f.IsDeprecated)
 }
 
 // deprecationReason is the text of every deprecation notice.

@@ -20,6 +20,8 @@ type field struct {
 	Tag, Comment string
 	// Description is the parameter's description in the spec. It may be empty.
 	Description string
+	// IsDeprecated is true if the spec marks the parameter as deprecated.
+	IsDeprecated bool
 	// Read is the Go expression that the handler uses to read the value.
 	Read string
 	// Default is the JSON value that the field's getter returns when the field is nil, or "".
@@ -64,7 +66,7 @@ func parameterFields(op plan.Operation, parameters []codegen.ParameterDefinition
 // parameterField returns the input field for a parameter. Its struct tag names the parameter, with
 // an option for each deviation from OpenAPI's defaults.
 func parameterField(p codegen.ParameterDefinition, style plan.Parameter) field {
-	f := field{Name: p.GoName(), Type: p.TypeDef(), Description: p.Spec.Description}
+	f := field{Name: p.GoName(), Type: p.TypeDef(), Description: p.Spec.Description, IsDeprecated: p.Spec.Deprecated}
 	tag := p.ParamName
 	source := parameterSource(p, style)
 	isPercentEncoded := p.In == "path" || p.In == "cookie"

@@ -7,6 +7,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"regexp"
 	"strings"
 
 	"github.com/oapi-codegen/oapi-codegen/v2/pkg/codegen"
@@ -35,8 +36,11 @@ func (c modelComments) ofType(t codegen.TypeDefinition) string {
 	return withDeprecation(godoc.FromMarkdown(text), t.DeprecationComment() != "")
 }
 
+// bodyComment matches oapi-codegen's comment on the type of a request body with an inline schema.
+var bodyComment = regexp.MustCompile(`^// (\S+) defines body for (\S+) for (.+) ContentType\.$`)
+
 // rewrite replaces the comments that oapi-codegen writes without our templates: those of fields,
-// which it renders along with their struct, and those of its own constants.
+// which it renders along with their struct, and those of its own constants and body types.
 func (c modelComments) rewrite(models string) (string, error) {
 	files := token.NewFileSet()
 	parsed, err := parser.ParseFile(files, "models", models, parser.ParseComments|parser.SkipObjectResolution)
@@ -46,18 +50,24 @@ func (c modelComments) rewrite(models string) (string, error) {
 	var out strings.Builder
 	done := 0
 	replace := func(doc *ast.CommentGroup, declaration ast.Node, comment string) {
-		out.WriteString(models[done:files.Position(doc.Pos()).Offset] + comment + "\t")
+		out.WriteString(models[done:files.Position(doc.Pos()).Offset] + comment)
 		done = files.Position(declaration.Pos()).Offset
 	}
 	ast.Inspect(parsed, func(n ast.Node) bool {
 		switch n := n.(type) {
 		case *ast.Field:
 			if n.Doc != nil && n.Tag != nil { // only properties have tags
-				replace(n.Doc, n, c.ofField(n))
+				// gofmt would take the comment of an unindented field for a top-level one.
+				replace(n.Doc, n, c.ofField(n)+"\t")
 			}
 		case *ast.GenDecl:
-			if n.Doc != nil && n.Tok == token.CONST && len(n.Specs) > 0 {
+			if n.Doc == nil || len(n.Specs) == 0 {
+				break
+			}
+			if n.Tok == token.CONST {
 				replace(n.Doc, n, "// Possible values of "+declaredType(n)+".\n")
+			} else if first := n.Doc.List[0].Text; bodyComment.MatchString(first) {
+				replace(n.Doc, n, bodyComment.ReplaceAllString(first, "// $1 represents the $3 request body of $2.\n"))
 			}
 		}
 		return true

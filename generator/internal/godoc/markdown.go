@@ -80,8 +80,10 @@ func keepQuotes(line string) string {
 // reader holds the lines that are yet to be read.
 type reader struct{ lines []string }
 
+var normalizeSpace = strings.NewReplacer("\r\n", "\n", "\r", "\n", "\t", "    ").Replace
+
 func newReader(text string) *reader {
-	text = strings.NewReplacer("\r\n", "\n", "\r", "\n", "\t", "    ").Replace(text)
+	text = normalizeSpace(text)
 	text = strings.Map(func(r rune) rune {
 		if r != '\n' && (unicode.IsSpace(r) || unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) || r == '\ufeff') {
 			return ' '

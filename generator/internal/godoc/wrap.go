@@ -18,8 +18,8 @@ var (
 	// word matches the text up to the next possible line break. Chinese and Japanese have no spaces,
 	// so they break after punctuation.
 	word = regexp.MustCompile(`.+?(?: +|[。，、；] *|$)`)
-	// marker matches a word that would start a list item or a heading.
-	marker = regexp.MustCompile(`^(?:[-*+•–#]|\d+[.)]) `)
+	// blockMarker matches a word that would start a list item or a heading.
+	blockMarker = regexp.MustCompile(`^(?:[-*+•–#]|\d+[.)]) `)
 	// method matches a word that belongs with the path after it.
 	method = regexp.MustCompile(`^(?:GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS|TRACE|QUERY) $`)
 )
@@ -69,7 +69,7 @@ func phrases(text string) []string {
 		next := text[at[0]:at[1]]
 		isRoute := strings.HasPrefix(next, "/") && method.MatchString(previous)
 		isLinkTarget := strings.HasSuffix(previous, "]: ")
-		changesMeaning := marker.MatchString(next) || directive.MatchString(text[at[0]:])
+		changesMeaning := blockMarker.MatchString(next) || directive.MatchString(text[at[0]:])
 		if at[0] > 0 && !isRoute && !isLinkTarget && !changesMeaning {
 			list = append(list, text[start:at[0]])
 			start = at[0]
