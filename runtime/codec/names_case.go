@@ -21,14 +21,7 @@ func findOtherCase(r *jsonread.Reader, shapes []*linkedShape, depth int) *shapeE
 		r.Value()
 		return nil
 	}
-	var variants []*linkedShape
-	for _, shape := range shapes {
-		variants = appendPossibleVariants(variants, shape, *r)
-	}
-	variants = slices.DeleteFunc(variants, func(s *linkedShape) bool {
-		return !s.types.allows(nextType(r)) || s.anyOf != nil || s.tag != ""
-	})
-
+	variants := possibleShapes(shapes, *r)
 	if found == '[' {
 		var items []*linkedShape
 		for _, array := range variants {
@@ -50,6 +43,19 @@ func findOtherCase(r *jsonread.Reader, shapes []*linkedShape, depth int) *shapeE
 			seen = append(seen, string(name))
 		}
 		return findOtherCase(r, propertyShapes(variants, name), depth-1)
+	})
+}
+
+// possibleShapes returns the shapes that r's next value may match, with unions replaced by their
+// variants.
+func possibleShapes(shapes []*linkedShape, r jsonread.Reader) (possible []*linkedShape) {
+	for _, shape := range shapes {
+		possible = appendPossibleVariants(possible, shape, r)
+	}
+	found := nextType(&r)
+	return slices.DeleteFunc(possible, func(s *linkedShape) bool {
+		isUnion := s.anyOf != nil || s.tag != ""
+		return isUnion || !s.types.allows(found)
 	})
 }
 
