@@ -93,11 +93,11 @@ func warnAboutMissingKeys(w io.Writer, p *plan.Plan, c generator.Settings) {
 // one, and reports whether it did. Listing operations under also doesn't silence it, because the
 // guard would still ignore the header that clients send.
 func warnAboutOtherHeader(w io.Writer, p *plan.Plan, c generator.Settings) bool {
-	needsKey := func(op plan.Operation) bool { return op.Idempotent || lacksKey(p, op, c) }
-	if p.CountMutationsWithKey() > 0 || !slices.ContainsFunc(p.Operations, needsKey) {
+	if p.CountMutationsWithKey() > 0 {
 		return false
 	}
-	names := otherKeyHeaders(p.Operations...)
+	needsNoKey := func(op plan.Operation) bool { return !op.Idempotent && !lacksKey(p, op, c) }
+	names := otherKeyHeaders(slices.DeleteFunc(slices.Clone(p.Operations), needsNoKey)...)
 	if len(names) == 0 {
 		return false
 	}

@@ -16,13 +16,12 @@ const ownNameDepth = 2
 // case. encoding/json would decode both copies into one field, while handlers use only the declared
 // spelling. The value matches one of shapes, and arrays don't count toward depth.
 func findOtherCase(r *jsonread.Reader, shapes []*linkedShape, depth int) *shapeError {
-	found := r.Peek()
-	if depth == 0 || found != '{' && found != '[' {
+	if !isContainer(r) || !slices.ContainsFunc(shapes, func(s *linkedShape) bool { return s != nil }) {
 		r.Value()
 		return nil
 	}
 	variants := possibleShapes(shapes, *r)
-	if found == '[' {
+	if r.Peek() == '[' {
 		var items []*linkedShape
 		for _, array := range variants {
 			items = append(items, array.items)
@@ -30,19 +29,52 @@ func findOtherCase(r *jsonread.Reader, shapes []*linkedShape, depth int) *shapeE
 		return findInElements(r, func(r *jsonread.Reader) *shapeError { return findOtherCase(r, items, depth) })
 	}
 
-	hasArbitraryNames := slices.ContainsFunc(variants, func(s *linkedShape) bool { return s.open || s == anyShape })
-	var seen []string // only spellings of declared properties, so that the schema bounds its size
-	return findInProperties(r, func(name []byte) *shapeError {
-		isDeclared := slices.ContainsFunc(variants, func(s *linkedShape) bool { return s.hasPropertyIgnoringCase(name) })
-		if isDeclared && !hasArbitraryNames && !slices.Contains(seen, string(name)) {
-			for _, other := range seen {
-				if strings.EqualFold(other, string(name)) && !declaresBoth(variants, name, []byte(other)) {
-					return &shapeError{problem: "repeats the field " + other}
-				}
-			}
-			seen = append(seen, string(name))
+	start := *r
+	hasOtherCase := false
+	problem := findInProperties(r, func(name []byte) *shapeError {
+		if slices.ContainsFunc(variants, func(s *linkedShape) bool { return s.declaresOnlyOtherCase(name) }) {
+			hasOtherCase = true
+		}
+		if depth == 1 || !isContainer(r) {
+			r.Value()
+			return nil
 		}
 		return findOtherCase(r, propertyShapes(variants, name), depth-1)
+	})
+	if problem != nil || !hasOtherCase { // an ordinary object needs no second pass
+		return problem
+	}
+	return findTwoSpellings(&start, variants)
+}
+
+// isContainer reports whether r's next value is an object or an array.
+func isContainer(r *jsonread.Reader) bool { return r.Peek() == '{' || r.Peek() == '[' }
+
+// declaresOnlyOtherCase reports whether name is an undeclared spelling of a declared property.
+func (s *linkedShape) declaresOnlyOtherCase(name []byte) bool {
+	return !s.open && s.propertyIndex(name) < 0 && s.hasPropertyIgnoringCase(name)
+}
+
+// findTwoSpellings reads an object and reports two spellings of a declared property, unless one of
+// its variants has room for both.
+func findTwoSpellings(r *jsonread.Reader, variants []*linkedShape) *shapeError {
+	if slices.ContainsFunc(variants, func(s *linkedShape) bool { return s.open || s == anyShape }) {
+		return nil
+	}
+	var seen []string // only spellings of declared properties, so that the schema bounds its size
+	return findInProperties(r, func(name []byte) *shapeError {
+		r.Value()
+		isDeclared := slices.ContainsFunc(variants, func(s *linkedShape) bool { return s.hasPropertyIgnoringCase(name) })
+		if !isDeclared || slices.Contains(seen, string(name)) {
+			return nil
+		}
+		for _, other := range seen {
+			if strings.EqualFold(other, string(name)) && !declaresBoth(variants, name, []byte(other)) {
+				return &shapeError{problem: "repeats the field " + other}
+			}
+		}
+		seen = append(seen, string(name))
+		return nil
 	})
 }
 

@@ -41,10 +41,10 @@ func (c *confirmations) covers(r *row) bool {
 	return isRecent && int32(horizon-r.Writer) > 0
 }
 
-// AwaitDurable implements store.Durable. It commits a row that has already expired. On an
-// application's SQLite pool, it waits for the write lock instead.
+// AwaitDurable implements store.Durable. It commits a row that has already expired. With
+// glebarez's SQLite driver, it waits for the write lock instead.
 func (s *Store) AwaitDurable(ctx context.Context) error {
-	if s.dialect == sqldialect.SQLite && !s.pool.IsOwn && !sqltx.Exists(ctx) {
+	if sqldialect.UsesGlebarez(s.writer) && !sqltx.Exists(ctx) {
 		err := sqldialect.Retry(ctx, s.isTransient, func() error { return s.checkNoOpenWrite(ctx) })
 		return s.wrapError(ctx, "wait until changes are durable", err)
 	}
@@ -59,9 +59,9 @@ func (s *Store) AwaitDurable(ctx context.Context) error {
 	return s.wrapError(ctx, "wait until changes are durable", err)
 }
 
-// checkNoOpenWrite returns an error if a SQLite connection has uncommitted changes. Some drivers
-// return a connection to the pool in that state if one of the application's own transactions fails
-// to commit, and reads then see changes that will never be saved.
+// checkNoOpenWrite returns an error if a SQLite connection has uncommitted changes. glebarez's
+// driver returns a connection to the pool in that state if one of the application's own transactions
+// fails to commit, and reads then see changes that will never be saved.
 func (s *Store) checkNoOpenWrite(ctx context.Context) error {
 	tx, err := s.writer.BeginTx(ctx, nil)
 	if err != nil {

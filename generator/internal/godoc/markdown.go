@@ -256,12 +256,18 @@ func keepsLineBreak(previous, line string) bool {
 	const shortLine = 40
 	first, _ := utf8.DecodeRuneInString(line)
 	endsSentence := strings.ContainsAny(previous[len(previous)-1:], ".:!?")
-	return !unicode.IsLower(first) && (endsSentence || len(previous) < shortLine)
+	if unicode.IsLower(first) {
+		return definition.MatchString(previous) && definition.MatchString(line)
+	}
+	return endsSentence || len(previous) < shortLine
 }
 
-// unfinished matches text that ends in a word or a code span, rather than in punctuation, a URL or
-// an unquoted identifier.
-var unfinished = regexp.MustCompile(`(?:\s[^\s:/=_@]*[\p{Lu}\p{Ll}\p{Lt}\d][)'"]*|[^\x60]\x60)$`)
+// definition matches a line that explains a value, as in "paused: waits for a signal".
+var definition = regexp.MustCompile(`^\S+(:| -| =) `)
+
+// unfinished matches text that ends in a word or a code span, rather than in punctuation, a URL, a
+// regular expression or an unquoted identifier.
+var unfinished = regexp.MustCompile(`(?:\s[^\s:/=_@\\[^]*[\p{Lu}\p{Ll}\p{Lt}\d][)'"]*|[^\x60]\x60)$`)
 
 // endSentence adds the period that many descriptions lack. Without it, gofmt would turn a one-line
 // paragraph into a heading. A period after an example would look like part of the value.

@@ -25,6 +25,13 @@ const (
 // UsesPgx reports whether db uses the pgx driver.
 func UsesPgx(db *sql.DB) bool { return fmt.Sprintf("%T", db.Driver()) == "*stdlib.Driver" }
 
+// UsesGlebarez reports whether db uses glebarez's SQLite driver, whose type has the same name as
+// modernc's.
+func UsesGlebarez(db *sql.DB) bool {
+	t := reflect.TypeOf(db.Driver())
+	return t != nil && t.Kind() == reflect.Pointer && t.Elem().PkgPath() == "github.com/glebarez/go-sqlite"
+}
+
 // IsPgdriverConn reports whether driverConn is an unwrapped pgdriver connection.
 func IsPgdriverConn(driverConn any) bool { return fmt.Sprintf("%T", driverConn) == "*pgdriver.Conn" }
 

@@ -26,35 +26,30 @@ func PrintMigrations(w io.Writer, s *settings.Settings) error {
 	return sqlstore.PrintMigrations(w, databaseType(dsn))
 }
 
-// Migrate creates or upgrades the tables in the catalog database and the idempotency database.
-// It changes neither if it would hide existing tables.
-func Migrate(ctx context.Context, s *settings.Settings, log *slog.Logger) (err error) {
+// Migrate creates or upgrades the tables in the catalog database and the idempotency database. It
+// changes neither if that would hide existing tables.
+func Migrate(ctx context.Context, s *settings.Settings, log *slog.Logger) error {
+	if err := checkNotHiding(ctx, s.Catalog.SQL, catalogTable, log); err != nil {
+		return addSettingName("catalog.dsn", err)
+	}
+	if err := checkNotHiding(ctx, s.Idempotency.SQL, recordsTable, log); err != nil {
+		return addSettingName("idempotency.sql.dsn", err)
+	}
+
 	db, err := openCatalogDatabase(ctx, s, migrationOptions(s.Catalog.SQL, log))
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, db.Close()) }()
-	if err := checkNotHiding(ctx, db, catalogTable); err != nil {
-		return fmt.Errorf("catalog.dsn: %w", err)
-	}
-
+	err = errors.Join(migrateCatalog(ctx, s, db), db.Close())
 	separate := s.Idempotency.SQL
-	if separate.DSN == "" {
-		return migrateCatalog(ctx, s, db)
+	if err != nil || separate.DSN == "" {
+		return err
 	}
-
-	records, err := sqlstore.OpenDB(ctx, separate.DSN, migrationOptions(separate, log))
+	records, err := sqlstore.Open(ctx, separate.DSN, migrationOptions(separate, log))
 	if err != nil {
 		return addSettingName("idempotency.sql.dsn", err)
 	}
-	defer func() { err = errors.Join(err, records.Close()) }()
-	if err := checkNotHiding(ctx, records, recordsTable); err != nil {
-		return fmt.Errorf("idempotency.sql.dsn: %w", err)
-	}
-	if err := migrateCatalog(ctx, s, db); err != nil {
-		return err
-	}
-	return sqlstore.Migrate(ctx, records)
+	return errors.Join(records.Migrate(ctx), records.Close())
 }
 
 // migrateCatalog migrates the catalog database, including the idempotency table unless the records

@@ -5,11 +5,12 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"log/slog"
 	"regexp"
 	"strings"
 
-	"github.com/uptrace/bun"
-	"github.com/uptrace/bun/dialect"
+	"github.com/onceberg/onceberg/cmd/server/settings"
+	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
 // These tables have existed since the first release, and identify a catalog and its records.
@@ -34,12 +35,18 @@ const selectHiddenSchema = `
 // checkNotHiding returns an error if a migration would hide an existing table behind an empty one.
 // PostgreSQL's default search path starts with "$user", so creating a schema with the role's name
 // changes where new tables go. A search path that names the schema asks for a second catalog.
-func checkNotHiding(ctx context.Context, db *bun.DB, table string) error {
-	if db.Dialect().Name() != dialect.PG {
+func checkNotHiding(ctx context.Context, s settings.SQL, table string, log *slog.Logger) error {
+	if databaseType(s.DSN) != "postgres" {
 		return nil
 	}
+	db, err := sqlstore.OpenDB(ctx, s.DSN, migrationOptions(s, log))
+	if err != nil {
+		return err
+	}
+	defer db.Close()
+
 	var path, schema, first, later string
-	err := db.QueryRowContext(ctx, selectHiddenSchema, table).Scan(&path, &schema, &first, &later)
+	err = db.QueryRowContext(ctx, selectHiddenSchema, table).Scan(&path, &schema, &first, &later)
 	switch {
 	case errors.Is(err, sql.ErrNoRows):
 		return nil
