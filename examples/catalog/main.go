@@ -34,6 +34,7 @@ func main() {
 		os.Exit(1)
 	}
 
+	*maxWork = min(*maxWork, 1<<40) // more would overflow when converted to bytes
 	database := cmp.Or(*dsn, os.Getenv("CATALOG_DSN"))
 	folders := append([]string{*folder}, filepath.SplitList(*locations)...)
 	if err := run(*listen, database, *maxWork<<20, folders); err != nil {
