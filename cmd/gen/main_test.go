@@ -305,6 +305,7 @@ func TestWarnings(t *testing.T) {
 			[]string{"only: these operations declare Idempotency-Key but are not generated, so their keys are ignored: b;"},
 		},
 		"the configuration repeats it": {"    post: {operationId: a, responses: {}, " + key + "}\n", []string{"--also", "a"}, []string{"remove a from --also"}},
+		"only a read has that header":  {"    get: {operationId: a, responses: {}, " + prefixed + "}\n    put: {operationId: b, responses: {}}\n", []string{"--also", "b"}, nil},
 		"the spec prefixes the header": {"    post: {operationId: a, responses: {}, " + prefixed + "}\n", nil, []string{useHeader}},
 		"also doesn't hide the prefix": {"    post: {operationId: a, responses: {}, " + prefixed + "}\n", []string{"--also", "a"}, []string{useHeader}},
 		"also leaves others without a key": {

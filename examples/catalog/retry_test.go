@@ -19,7 +19,7 @@ func TestLostResponse(t *testing.T) {
 	response := postWithLostResponse(t, newTestServer(t, ""), "/v1/namespaces", `{"namespace": ["sales"]}`)
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK || response.Header.Get("Idempotency-Replayed") != "true" {
-		t.Errorf("the retry got %s with the headers %v", response.Status, response.Header)
+		t.Errorf("retry: got %s with headers %v, want a replay", response.Status, response.Header)
 	}
 }
 

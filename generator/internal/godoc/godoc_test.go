@@ -34,7 +34,7 @@ var cases = map[string]struct{ text, want string }{
 	"no period after a URL":     {"See https://example.com/a", "// See https://example.com/a\n"},
 	"no period after a value":   {"Example: ten", "// Example: ten\n"},
 	"line breaks":               {"One sentence that\r\ncontinues.\r\nAnother.", "// One sentence that continues.\n// Another.\n"},
-	"definitions":               {"on: it runs\noff: it waits", "// on: it runs\n// off: it waits.\n"},
+	"definitions":               {"Modes:\non: it runs\noff: it waits", "// Modes:\n// on: it runs\n// off: it waits.\n"},
 	"no period after a pattern": {`Matches ^[a-z]+\d`, "// Matches ^[a-z]+\\d\n"},
 	"long line":                 {full + " at the end.", "// " + full + " at\n// the end.\n"},
 	"columns are not bytes":     {strings.Repeat("é", 90) + " était.", "// " + strings.Repeat("é", 90) + " était.\n"},

@@ -257,7 +257,8 @@ func keepsLineBreak(previous, line string) bool {
 	first, _ := utf8.DecodeRuneInString(line)
 	endsSentence := strings.ContainsAny(previous[len(previous)-1:], ".:!?")
 	if unicode.IsLower(first) {
-		return definition.MatchString(previous) && definition.MatchString(line)
+		isInList := definition.MatchString(previous) || strings.HasSuffix(previous, ":")
+		return isInList && definition.MatchString(line)
 	}
 	return endsSentence || len(previous) < shortLine
 }
