@@ -3,6 +3,7 @@ package faulty
 import (
 	"context"
 	"encoding/json"
+	"io"
 	"net/http"
 	"path"
 	"regexp"
@@ -93,6 +94,9 @@ func TestLeaseAfterDisconnectDoesNotFail(t *testing.T) {
 			key := r.Header.Get("Idempotency-Key")
 			if willDisconnect(r) {
 				leased.Store(key, true)
+				// An immediate response could reach the client before it disconnects.
+				_, _ = io.Copy(io.Discard, r.Body) // net/http notices the disconnect only after the body
+				<-r.Context().Done()
 			}
 			if _, isLeased := leased.Load(key); isLeased {
 				retryLater().send(w)
