@@ -49,7 +49,9 @@ func (b *bucket) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Method == http.MethodGet {
 		b.downloads.Add(1)
 	}
-	if g := b.gate.Load(); g != nil && strings.HasSuffix(r.URL.Path, ".metadata.json") {
+	// An earlier request's cleanup can arrive late, and must not count as a suspended request.
+	isCleanup := r.Method == http.MethodDelete
+	if g := b.gate.Load(); g != nil && !isCleanup && strings.HasSuffix(r.URL.Path, ".metadata.json") {
 		g.waiting.Add(1)
 		defer g.waiting.Add(-1)
 		select {
