@@ -318,7 +318,9 @@ func (b Baseline) judge(result Result) Result {
 		// A server that returned a wrong status in the baseline may now close the connection
 		// instead.
 		isVagueRace := runner.DependsOnTiming(result.Case) && !b.listsFailuresOf(result.name())
-		result.Known = b.failures(result.name()) == nil || isVagueRace
+		// Releases up to 0.10 recorded an unknown outcome as a failure.
+		wasFailure := slices.Contains(result.Symptoms, runner.UnknownOutcome)
+		result.Known = b.failures(result.name()) == nil || isVagueRace || wasFailure
 	case result.Status == known:
 		if result.Known = b.covers(result); !result.Known {
 			result.Finding += " (the baseline lists a different failure for this case)"

@@ -20,27 +20,24 @@ func (r *Report) mergeClockCause() {
 	}
 }
 
-// mergeScanCauses attributes all failures of a scan operation to a single cause if the operation
-// ignores keys. A scan changes nothing, so the cases can't observe a second execution. Instead, the
-// evidence is a bug that no mutation shares: accepting malformed keys or, if mutations ignore keys
-// too, any bug at all.
+// mergeScanCauses lists the failures of a scan operation under the heading of the mutations that
+// ignore keys, if it fails in a way that no mutation does. A scan changes nothing, so its cases
+// can't observe a second execution.
 func (r *Report) mergeScanCauses() {
+	if !slices.ContainsFunc(r.Operations, func(op Operation) bool { return op.IgnoresKey }) {
+		return
+	}
 	isScan := func(result Result) bool { return slices.Contains(scanOperations, result.Operation) }
-	mutationCauses := map[runner.Cause]bool{}
-	hasTestedFormat := false
+	// A rejected retry or an altered replay shows that the server has seen the key.
+	otherCauses := map[runner.Cause]bool{runner.RetryRejected: true, runner.ReplayDiffers: true}
 	for _, result := range r.Results {
 		if !isScan(result) && result.Operation != ServerWide {
-			mutationCauses[runner.Cause(result.Signature)] = true
-			hasTestedFormat = hasTestedFormat || result.Case == "malformed-key" && result.hasRun()
+			otherCauses[runner.Cause(result.Signature)] = true
 		}
 	}
-	mutationsIgnoreKeys := slices.ContainsFunc(r.Operations, func(op Operation) bool { return op.IgnoresKey })
-
 	ignoring := map[string]bool{}
 	for _, result := range r.Results {
-		cause := runner.Cause(result.Signature)
-		isOnlyInScan := isScan(result) && result.Status == Fail && !mutationCauses[cause]
-		if isOnlyInScan && (mutationsIgnoreKeys || hasTestedFormat && cause == runner.UncheckedFormat) {
+		if isScan(result) && result.Status == Fail && !otherCauses[runner.Cause(result.Signature)] {
 			ignoring[result.Operation] = true
 		}
 	}

@@ -84,6 +84,8 @@ func (r *Report) content() *render.Report {
 	for _, result := range r.Results {
 		content := result.content()
 		content.Definition, content.HasRootCause = r.caseOf(result).description(), r.hasRootCause(result)
+		content.Variants = keys.FailedForms(result.Operation, result.Case, result.Symptoms)
+		r.adjustReproduction(&content)
 		c.Results = append(c.Results, content)
 	}
 	return c

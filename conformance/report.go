@@ -240,8 +240,9 @@ func (r *Report) skipsMainCases() bool {
 }
 
 // importance ranks a result for ExitCode. In the key suite, an operation's Must cases rank 3, its
-// other cases 2, and server-wide cases 1, or 0 if the server doesn't support keys. In the other
-// suites, all cases rank equally, except that the catalog suite's getConfig cases rank lowest.
+// other cases 2, and server-wide cases 1, or 0 if they say nothing because the server doesn't
+// support keys. In the other suites, all cases rank equally, except that the catalog suite's
+// getConfig cases rank lowest.
 func (r *Report) importance(result Result) int {
 	switch {
 	case r.Suite == CatalogSuite && result.Operation == "getConfig":
@@ -252,7 +253,7 @@ func (r *Report) importance(result Result) int {
 		return 3
 	case result.Operation != ServerWide:
 		return 2
-	case r.Lifetime != "":
+	case r.Lifetime != "", result.Case == "lifetime" && result.hasRun():
 		return 1
 	}
 	return 0

@@ -44,6 +44,11 @@ func Run(ctx context.Context, target Target, options Options) (*Report, error) {
 		op := &report.Operations[i]
 		op.IgnoresKey, op.Problem = suite.IgnoresKey(op.ID), suite.Problem(op.ID)
 	}
+	for i, result := range report.Results {
+		if result.Status == Fail {
+			report.Results[i].Signature = string(suite.RootCause(runner.Cause(result.Signature)))
+		}
+	}
 	report.mergeScanCauses()
 	report.mergeClockCause()
 	return report, nil

@@ -41,7 +41,10 @@ func TestHints(t *testing.T) {
 		want   []string
 	}{
 		"token":      {"/v1/config", 401, `{"error":{"message":"no token","type":"NotAuthorizedException","code":401}}`, nil, []string{"no token", "use --token or --credential"}},
-		"website":    {"/v1/config", 404, `<html>`, nil, []string{"is this the URL"}},
+		"website":    {"/v1/config", 404, `<html>`, nil, []string{"base path"}},
+		"echo":       {"/v1/config", 404, `{"message":"Not Found"}`, nil, []string{"base path"}},
+		"problem":    {"/v1/config", 404, `{"type":"about:blank","status":404}`, nil, []string{"base path"}},
+		"unknown":    {"/v1/config", 404, `{"error":{"type":"NoSuchWarehouseException","code":404}}`, nil, []string{"use --warehouse"}},
 		"warehouse":  {"/v1/config", 400, `{}`, nil, []string{"use --warehouse"}},
 		"prefix":     {"/v1/namespaces", 404, ``, nil, []string{"use --warehouse or --prefix"}},
 		"bucket":     {"/v1/namespaces", 500, `{"error":{"message":"no bucket","type":"InternalServerError","code":500}}`, nil, []string{"no bucket", "use --warehouse or --prefix"}},
@@ -104,7 +107,7 @@ func TestEnvironment(t *testing.T) {
 // A run writes the baseline, and the next run passes with it.
 func TestBaselineFile(t *testing.T) {
 	t.Parallel()
-	server := startServer(t, `{"defaults":{}}`)
+	server := startServer(t, `{"idempotency-key-lifetime":"soon"}`)
 	baseline := filepath.Join(t.TempDir(), "known.txt")
 	args := []string{"--all", "--only", "server/lifetime", "--baseline", baseline}
 	for _, test := range []struct {

@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -53,6 +54,8 @@ func compareGolden(t *testing.T, name, got string) {
 	}
 }
 
+var caseLine = regexp.MustCompile(`(?m)^\S+/\S+ \(\w+.*\n`)
+
 func TestHelpAndList(t *testing.T) {
 	t.Parallel()
 	for name, args := range map[string][]string{
@@ -63,6 +66,9 @@ func TestHelpAndList(t *testing.T) {
 		exitCode, stdout, stderr := conform(t, args...)
 		if exitCode != 0 || stderr != "" {
 			t.Errorf("%v: exit code %d: %s", args, exitCode, stderr)
+		}
+		if name == "catalog_list.txt" { // only the IDs and levels are an interface
+			stdout = strings.Join(caseLine.FindAllString(stdout, -1), "")
 		}
 		compareGolden(t, name, stdout)
 	}
@@ -94,7 +100,8 @@ func TestExitCodes(t *testing.T) {
 		want     string
 	}{
 		"pass":         {[]string{withKeys}, conformance.ExitPass, "The server passes the selected cases."},
-		"fail":         {[]string{"--all", withoutKeys}, conformance.ExitFail, "The server does not implement Idempotency-Key correctly."},
+		"fail":         {[]string{startServer(t, `{"idempotency-key-lifetime":1800}`)}, conformance.ExitFail, "The server does not implement Idempotency-Key correctly."},
+		"optional":     {[]string{"--all", withoutKeys}, conformance.ExitPass, "FAIL (quality"},
 		"inconclusive": {[]string{"--only", "*/replay", withoutKeys + "/v1/"}, conformance.ExitInconclusive, "The run is inconclusive"},
 	} {
 		exitCode, stdout, _ := conform(t, append(test.args, "--only", "server/lifetime")...)

@@ -28,6 +28,8 @@ type attempt struct {
 	runner.Result
 	err   error
 	calls []rest.Call
+	// mayReject is true if a 4xx would have been correct.
+	mayReject bool
 }
 
 // try runs part of the case and returns its result without ending the case.
@@ -166,6 +168,7 @@ type trialResults struct {
 
 func (t *trialResults) add(id string, mayReject bool, a attempt) {
 	if mayReject && a.Harm == runner.RefusedRequest {
+		a.mayReject = true
 		a.Finding = "the server may reject this, but only with a 4xx: " + a.Finding
 		if !slices.Contains(a.Symptoms, "500") {
 			a.Level = quality
@@ -200,6 +203,9 @@ func (t *trialResults) conclude(r *caseRun, controlCase string) {
 		outcome := t.worst.Harm.Failf("%s", finding).WithMarkOf(t.worst.Result).With(t.failed...).Except(untested...)
 		if t.worst.Level == quality {
 			outcome = outcome.At(quality)
+		}
+		if t.worst.mayReject {
+			outcome = outcome.Wantf("a success or 4xx")
 		}
 		r.endWith(t.worst, outcome)
 	case t.passed == 0 && t.unjudged != nil:

@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"fmt"
+	"net/http"
 	"path"
 	"strings"
 
@@ -39,6 +40,45 @@ var decoyCases = []definition{
 		}
 		r.expectStored(o, o.identity())
 	}),
+	newCase("createNamespace/joined-levels", must, "parameter namespace", `["a","b"] and ["ab"] are different namespaces`, testJoinedLevels),
+}
+
+// testJoinedLevels catches servers that join a namespace's levels with a separator that their
+// database ignores, as MySQL's default collation does with 0x1F. Each failure has a control, and
+// any other problem is left to the basic cases.
+func testJoinedLevels(r *caseRun) {
+	parent := r.NewNamespaceName()
+	nested, joined := r.TrackNamespace(parent+".b"), r.TrackNamespace(parent+"b")
+	succeeds := func(q rest.Request) bool { return r.supports(q.Operation().ID) && r.send(q).OK() }
+	create := func(name string) rest.Request { return rest.CreateNamespaceRequest(name, nil) }
+	drop := func(name string) rest.Request { return rest.DeleteRequest(rest.NamespacePath(name)) }
+	loadNested := rest.Get(rest.NamespacePath(nested))
+	if !succeeds(create(parent)) || !succeeds(create(nested)) || !succeeds(loadNested) {
+		r.skipf("the server could not create and load a nested namespace")
+	}
+	names := fmt.Sprintf("%s and %s", show(rest.SplitNamespace(nested)), show(rest.SplitNamespace(joined)))
+	merged := func(harm runner.Harm, got rest.Response, want, symptom string) {
+		failure := harm.Failf("the server treats %s as one namespace: %s", names, symptom).About(got).Wantf("%s", want)
+		r.end(failure.WithFacts(runner.Facts{Topic: "joined-levels"}))
+	}
+
+	if got := r.send(create(joined)); !got.OK() {
+		if succeeds(drop(nested)) && succeeds(create(joined)) {
+			merged(runner.WrongData, got, "a success", fmt.Sprintf("creating the second returned %v until the first was dropped", got))
+		}
+		r.skipf("the server could not create a namespace")
+	}
+	tableIn := func(namespace string) *object { return &object{kind: rest.Tables, namespace: namespace, name: "one"} }
+	if r.supports("loadTable") && succeeds(tableIn(nested).createRequest("")) {
+		if got := r.send(rest.Get(tableIn(joined).path())); got.OK() && !succeeds(rest.Get(tableIn(parent).path())) {
+			merged(runner.WrongData, got, "404", "a table of the first could be loaded from the second")
+		}
+	}
+	if succeeds(drop(joined)) {
+		if got := r.send(loadNested); got.Status == http.StatusNotFound {
+			merged(runner.LostData, got, "200", "dropping the second removed the first")
+		}
+	}
 }
 
 // newSimilarNamespaces creates a namespace for each of similarSuffixes and returns the names that

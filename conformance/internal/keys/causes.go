@@ -17,7 +17,8 @@ const newConnections = 12
 // independentCauses are never a consequence of a more basic bug in the handling of keys.
 var independentCauses = []runner.Cause{
 	runner.ConflictInProgress, runner.StuckKey, runner.Stored503, runner.KeyRejected, runner.MergedRequests,
-	runner.InvalidLifetime, runner.KeyedRead, runner.PartialEffect, runner.ExpiredToken, runner.ErrorFormat,
+	runner.ReleasedKey, runner.InvalidLifetime, runner.KeyedRead, runner.PartialEffect,
+	runner.ExpiredToken, runner.ErrorFormat,
 }
 
 // assignCause gives a failure its final cause and returns err. A basic bug fails many cases, so it
@@ -29,18 +30,42 @@ func (r *caseRun) assignCause(err error, fallback runner.Cause) error {
 	}
 	observed := result.Cause
 	cause := cmp.Or(observed, fallback)
-	switch {
-	case slices.Contains(independentCauses, cause), r.operation == nil:
-	case r.suite.hasUnsharedKeys.Load() && cause != runner.UncheckedFormat && cause != runner.LateAuthentication:
-		cause = runner.UnsharedKeys
-	case r.probeOperation(r.operation.ID).ignoresKey:
+	if r.operation == nil || slices.Contains(independentCauses, cause) {
+		return because(err, cause)
+	}
+	switch p := r.probeOperation(r.operation.ID); {
+	case p.ignoresKey:
 		cause = runner.SecondEffect
 	case cause == runner.UncheckedFormat, cause == runner.LateAuthentication:
-	case observed == "", observed == runner.SecondEffect:
+	case observed == "":
 		// Blame the case's scenario, unless a plain retry fails too.
 		cause = cmp.Or(r.causeOfPlainRetry(), fallback)
+	case observed != runner.SecondEffect:
+	case r.caseID == "replay", r.caseID == "undone":
+		// These cases have no scenario to blame. For the ordinary request, they repeat the probe.
+		if p.isReplayed && r.form == nil {
+			r.suite.losesRecords.Store(true)
+		}
+	case r.causeOfPlainRetry() != runner.SecondEffect:
+		cause = fallback
 	}
-	return because(err, cause)
+	return because(err, r.suite.RootCause(cause))
+}
+
+// RootCause returns the cause to report for a failure. If the server finds its records only by
+// chance, any case with a retry can fail, whatever its scenario. Call it again after the run, since
+// the evidence may have come after the failure.
+func (s *Suite) RootCause(cause runner.Cause) runner.Cause {
+	needsNoRetry := cause == runner.UncheckedFormat || cause == runner.LateAuthentication
+	switch {
+	case needsNoRetry, slices.Contains(independentCauses, cause):
+		return cause
+	case s.hasUnsharedKeys.Load():
+		return runner.UnsharedKeys
+	case s.losesRecords.Load():
+		return runner.LostRecords
+	}
+	return cause
 }
 
 // because sets the cause of a failure, and returns err.
@@ -78,53 +103,74 @@ func (r *caseRun) causeOfPlainRetry() runner.Cause {
 	return shared.plainRetryCause
 }
 
-// keepsKeysPerConnection reports whether a retry is replayed on the connection of its first
-// attempt, but executed on a new one. The replayed key is the older of two, which rules out
-// eviction.
-func (r *caseRun) keepsKeysPerConnection() bool {
+// explainSecondRun finds out why a retry was executed. It returns UnsharedKeys if the same key is
+// replayed on the connection of its first attempt and executed on a new one, LostRecords if only
+// some keys are replayed, and "" if it sees no replay.
+func (r *caseRun) explainSecondRun() runner.Cause {
 	client := r.Client.WithOwnConnections()
 	defer client.Transport.CloseIdleConnections()
 	var attempts [2]*firstAttempt
 	for i := range attempts {
 		p, err := r.prepare()
 		if err != nil {
-			return false
+			return ""
 		}
 		f := &firstAttempt{preparedRequest: p, key: newKey()}
 		f.response = r.Send(p.request, rest.SendOptions{Keys: []string{f.key}, Via: client})
 		if !f.response.OK() || exposeSecondRun(r, f) != nil {
-			return false
+			return ""
 		}
 		f.after = f.readState()
 		attempts[i] = f
 	}
 
+	// Retrying the older key last rules out eviction.
 	older, newer := attempts[0], attempts[1]
-	if !r.isExecutedAgain(newer, newConnections) {
-		return false
+	ownConnection := rest.SendOptions{Via: client, SameConnection: true}
+	switch {
+	case r.repeatRetry(newer, rest.SendOptions{}, newConnections) == replayed:
+		return runner.LostRecords
+	case r.repeatRetry(older, ownConnection, newConnections) != replayed:
+		return ""
+	case r.repeatRetry(older, rest.SendOptions{}, newConnections) == executed:
+		return runner.UnsharedKeys
 	}
-	for range 2 { // a server that replays only once would pass a single retry
-		got := r.Send(older.request, rest.SendOptions{Keys: []string{older.key}, Via: client, SameConnection: true})
-		if !got.OK() || older.hasNewPlan(got) {
-			return false
-		}
-	}
-	return older.readState().equal(older.after) && r.Err == nil
+	return runner.LostRecords
 }
 
-// isExecutedAgain retries an attempt on several new connections and reports whether any retry had
-// an effect.
-func (r *caseRun) isExecutedAgain(f *firstAttempt, connections int) bool {
-	for range connections {
-		got := r.Send(f.request, rest.WithKey(f.key))
+// treatment is what a server does with a series of retries.
+type treatment int
+
+const (
+	undetermined treatment = iota // no retry had an effect, but some failed
+	replayed                      // all succeeded without an effect
+	executed                      // at least one had an effect
+)
+
+// repeatRetry retries an attempt n times, each on a new connection unless the options say otherwise.
+func (r *caseRun) repeatRetry(f *firstAttempt, o rest.SendOptions, n int) treatment {
+	o.Keys = []string{f.key}
+	result := replayed
+	for range n {
+		got := r.Send(f.request, o)
 		if f.hasNewPlan(got) {
-			return true
+			return executed
+		}
+		if !got.OK() {
+			result = undetermined
 		}
 		if got.Err != nil {
 			break
 		}
 	}
-	return !f.readState().equal(f.after) && r.Err == nil
+	isChanged := !f.readState().equal(f.after)
+	switch {
+	case r.Err != nil:
+		return undetermined
+	case isChanged:
+		return executed
+	}
+	return result
 }
 
 // hasNewPlan reports whether a retry started another scan plan. Plans don't change the catalog, so

@@ -22,7 +22,12 @@ func testAuthorization(r *caseRun, p *preparedRequest) error {
 	case !rejected.IsCallerSpecific():
 		return fmt.Errorf("a request with an invalid token got %v instead of 401", rejected)
 	}
-	if got := r.Send(p.request, rest.WithKey(key)); got.Refused() {
+	before := p.readState()
+	f := &firstAttempt{preparedRequest: p, key: key, response: r.Send(p.request, rest.WithKey(key))}
+	if err := r.retryIfApplied(f, before); err != nil {
+		return err
+	}
+	if got := f.response; got.Refused() {
 		if !r.Send(p.request, compareWithoutKey).OK() {
 			return fmt.Errorf("the request failed both with and without a key: %v", got)
 		}

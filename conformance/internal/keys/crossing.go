@@ -107,13 +107,8 @@ type cellRun struct {
 // cross returns a case that tests each kind of first attempt with each event.
 func cross(kinds []*attemptKind, events ...*event) func(*caseRun) error {
 	return func(r *caseRun) error {
-		switch p := r.probeOperation(r.operation.ID); {
-		case p.ignoresKey:
-			return runner.Repeatsf("the server ignores the key; see the replay and undone cases")
-		case p.isStuck:
-			return runner.Repeatsf("keys stay in progress after their first attempt; see the replay case")
-		case r.suite.hasUnsharedKeys.Load():
-			return runner.Repeatsf("the server's nodes probably don't share their keys; see the replay case")
+		if err := r.requireReplays(); err != nil {
+			return err
 		}
 		var all []*cellRun
 		for _, e := range events {
@@ -127,6 +122,36 @@ func cross(kinds []*attemptKind, events ...*event) func(*caseRun) error {
 			r.skipRepeatedFailure(run)
 		}
 		return r.summarize(all)
+	}
+}
+
+// requireReplays skips the case if the operation fails a plain retry in a way that would fail any
+// other retry too.
+func (r *caseRun) requireReplays() error {
+	switch p := r.probeOperation(r.operation.ID); {
+	case p.ignoresKey:
+		return runner.Repeatsf("the server ignores the key; see the replay and undone cases")
+	case p.isStuck:
+		return runner.Repeatsf("keys stay in progress after their first attempt; see the replay case")
+	case r.suite.hasUnsharedKeys.Load():
+		return runner.Repeatsf("the server's nodes probably don't share their keys; see the replay case")
+	}
+	return nil
+}
+
+// only returns a case for some operations. Like those of cross, it is skipped if the server rejects
+// its setup.
+func only(test func(*caseRun) error, operationIDs ...string) func(*caseRun) error {
+	return func(r *caseRun) error {
+		if !slices.Contains(operationIDs, r.operation.ID) {
+			return errNoSuchAttempt
+		}
+		if err := r.requireReplays(); err != nil {
+			return err
+		}
+		var run cellRun
+		r.step(&run, func() error { return test(r) })
+		return run.err
 	}
 }
 

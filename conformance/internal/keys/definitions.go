@@ -148,8 +148,8 @@ var basicDefinitions = []*definition{
 	}, testForms, runner.SecondEffect},
 }
 
-// crossedDefinitions combine attempt kinds with events. They report only problems that the basic
-// cases don't reveal.
+// crossedDefinitions vary the first attempt or the events before its retry. They report only
+// problems that the basic cases don't reveal.
 var crossedDefinitions = []*definition{
 	{runner.Description{
 		ID: "no-change", Title: "a successful request that changed nothing is replayed", Level: runner.Must, SafeRetries: true,
@@ -183,4 +183,16 @@ var crossedDefinitions = []*definition{
 		ID: lateRetry, Title: "a retry at the end of the run is replayed", Level: runner.Should, SafeRetries: true,
 		Sentence: acceptRetries, Source: keyParameter,
 	}, cross(mainKinds, timePasses), runner.ForgottenKey},
+	{runner.Description{
+		ID: "large-table", Title: "a commit to a table with over 1 MiB of metadata is applied once", Level: runner.Must, SafeRetries: true,
+		Sentence: noMoreEffects, Source: keyParameter,
+	}, only(testLargeTable, "updateTable"), runner.LargeResponse},
+	{runner.Description{
+		ID: "later-etag", Title: "a replay doesn't pair the original metadata with a later commit's ETag", Level: runner.Should,
+		Sentence: equivalentResponse, Source: keyParameter,
+	}, only(testETagAfterCommit, "createTable", "registerTable", "updateTable"), runner.MismatchedETag},
+	{runner.Description{
+		ID: "vended-credentials", Title: "a replay has storage credentials if the original response had them", Level: runner.Should,
+		Sentence: equivalentResponse, Source: keyParameter,
+	}, only(testReplayedCredentials, "createTable"), runner.MissingCredentials},
 }

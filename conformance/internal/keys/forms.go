@@ -161,6 +161,17 @@ func SteadyForms(symptoms []string) (names []string) {
 	return names
 }
 
+// FailedForms describes the forms that failed, given the symptoms of a result. It returns nil for
+// cases other than "forms".
+func FailedForms(operationID, caseID string, symptoms []string) (titles []string) {
+	for _, f := range forms[operationID] {
+		if caseID == "forms" && slices.Contains(symptoms, f.id) {
+			titles = append(titles, f.title)
+		}
+	}
+	return titles
+}
+
 // testForm returns the name of the first check that finds a problem with a form, and that problem.
 // The race runs last, so that it can't mask a deterministic bug.
 func (r *caseRun) testForm(f form) (string, error) {
@@ -174,13 +185,17 @@ func (r *caseRun) testForm(f form) (string, error) {
 		run   func(*caseRun) error
 		cause runner.Cause // unless the failure has its own
 	}{
-		{"replay", after((*caseRun).prepareAndSend, testReplay), runner.SecondEffect},
+		{"replay", after((*caseRun).prepareAndSend, testReplay), runner.RetryRejected},
 		{"undone", after((*caseRun).prepareAndSend, testRetryAfterUndo), runner.StateDependent},
 		{raceCheck, after((*caseRun).prepare, testConcurrent), runner.UnguardedAttempt},
 	} {
 		r.Calls = nil
 		err := r.Conclude(r.assignCause(r.explainStall(check.run(r)), check.cause))
-		if err != nil && runner.NewResult("", err).Status != runner.Skipped {
+		result := runner.NewResult("", err)
+		if result.Cause == runner.RetryRejected && r.runControl(r.repeatAfterUndo).Cause == runner.SecondEffect {
+			return check.id, because(err, runner.SecondEffect) // the retry conflicted with its first attempt
+		}
+		if err != nil && result.Status != runner.Skipped {
 			return check.id, err
 		}
 		if f.id == textForm {
@@ -188,6 +203,13 @@ func (r *caseRun) testForm(f form) (string, error) {
 		}
 	}
 	return "", nil
+}
+
+// repeatAfterUndo checks, in a control, whether a retry of r's form is executed once nothing stands
+// in its way.
+func (r *caseRun) repeatAfterUndo(control *caseRun) error {
+	control.form = r.form
+	return after((*caseRun).prepareAndSend, undone.test)(control)
 }
 
 // without returns a variant of a request that omits an optional field.
@@ -299,7 +321,7 @@ func prepareMove(k rest.Kind) func(*caseRun) *preparedRequest {
 
 // largeProperties returns the properties of largeForm.
 func largeProperties() map[string]string {
-	properties := rest.Padding()
+	properties := rest.Padding(0, 256)
 	properties["conform.step"] = "large"
 	return properties
 }

@@ -42,8 +42,14 @@ func (r *caseRun) checkOvertakenRetries(skew time.Duration, pauses ...time.Durat
 	}
 	table := r.createObject(rest.Tables, r.CreateNamespace(nil), "overtaken")
 	commit, key := r.newAppend(table, 1), newKeyAt(time.Now().Add(skew))
+	before := commit.readState()
 	started := time.Now()
-	first := r.Send(commit.request, rest.SendOptions{Keys: []string{key}, ClockOffset: skew})
+	f := &firstAttempt{preparedRequest: &preparedRequest{mutation: commit}, key: key}
+	f.response = r.Send(commit.request, rest.SendOptions{Keys: []string{key}, ClockOffset: skew})
+	if err := r.retryIfApplied(f, before); err != nil {
+		return err
+	}
+	first := f.response
 	switch {
 	case first.OK():
 	case !r.Send(commit.request, compareWithoutKey).OK():

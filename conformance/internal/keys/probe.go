@@ -23,6 +23,8 @@ type probe struct {
 	acceptsKey bool
 	// ignoresKey is true if the server executes a retry again.
 	ignoresKey bool
+	// isReplayed is true if the server replays several retries in a row.
+	isReplayed bool
 	// isStuck is true if a retry is still told to wait long after its first attempt has completed.
 	isStuck bool
 }
@@ -130,7 +132,9 @@ func (p *probe) retryWithKey(r *caseRun) {
 	case !after.equal(f.after), f.hasNewPlan(retry):
 		p.ignoresKey = true
 	case retry.OK():
-		isSometimesExecuted = r.isExecutedAgain(f, probeConnections)
+		later := r.repeatRetry(f, rest.SendOptions{}, probeConnections)
+		p.isReplayed = later == replayed
+		isSometimesExecuted = later == executed
 	case retry.Refused() && !retry.IsCallerSpecific():
 		// If the request is rejected the same way without a key, the retry was executed.
 		p.ignoresKey = rest.Difference(retry, r.Send(prepared.request, compareWithoutKey)) == ""
@@ -139,8 +143,16 @@ func (p *probe) retryWithKey(r *caseRun) {
 	if !p.ignoresKey && !isSometimesExecuted {
 		return
 	}
-	if r.suite.hasUnsharedKeys.Load() || r.keepsKeysPerConnection() {
+	cause := runner.UnsharedKeys
+	if !r.suite.hasUnsharedKeys.Load() {
+		cause = r.explainSecondRun()
+	}
+	switch {
+	case cause == runner.UnsharedKeys:
 		r.suite.hasUnsharedKeys.Store(true)
+		p.ignoresKey = false
+	case cause == runner.LostRecords, isSometimesExecuted:
+		r.suite.losesRecords.Store(true)
 		p.ignoresKey = false
 	}
 }

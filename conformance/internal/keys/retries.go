@@ -84,6 +84,9 @@ func after[T any](setUp func(*caseRun) (T, error), test func(*caseRun, T) error)
 func (r *caseRun) sendFirstAttempt(p *preparedRequest) (*firstAttempt, error) {
 	before := p.readState()
 	f := r.sendWithNewKey(p)
+	if err := r.retryIfApplied(f, before); err != nil {
+		return nil, err
+	}
 	if !f.response.OK() {
 		return nil, r.explainKeyFailure(p.request, f.response)
 	}
@@ -178,7 +181,7 @@ func (r *caseRun) sendRetry(f *firstAttempt, label string) (rest.Response, error
 func (r *caseRun) checkEquivalent(f *firstAttempt, label string, got rest.Response) error {
 	if f.response.Refused() {
 		if d := rest.Difference(f.response, got); d != "" {
-			return runner.Failf("%s got a different response: %s", label, d).Because(causeOfDifference(f.response, got)).
+			return runner.Failf("%s got a different response: %s", label, d).Because(f.causeOfDifference(got)).
 				About(got).Wantf("%s", likeFirst(f.response, got))
 		}
 		return nil
@@ -199,7 +202,7 @@ func (r *caseRun) checkEquivalent(f *firstAttempt, label string, got rest.Respon
 		if !got.OK() {
 			harm = r.rejectionHarm(got)
 		}
-		return harm.Failf("%s got a different response than the first attempt: %s", label, d).Because(causeOfDifference(f.response, got)).
+		return harm.Failf("%s got a different response than the first attempt: %s", label, d).Because(f.causeOfDifference(got)).
 			About(got).Wantf("%s", likeFirst(f.response, got))
 	}
 	return nil
@@ -207,9 +210,10 @@ func (r *caseRun) checkEquivalent(f *firstAttempt, label string, got rest.Respon
 
 // causeOfDifference returns the cause of a retry's differing response, or "" if that depends on the
 // case.
-func causeOfDifference(first, retry rest.Response) runner.Cause {
+func (f *firstAttempt) causeOfDifference(retry rest.Response) runner.Cause {
+	first := f.response
 	for _, id := range [][]string{{"metadata", "table-uuid"}, {"plan-id"}} {
-		if other := retry.Field(id...); other != "" && other != first.Field(id...) {
+		if other := retry.Field(id...); f.state == nil && other != "" && other != first.Field(id...) {
 			// A request with no visible effect, such as a staged create, ran twice.
 			return runner.SecondEffect
 		}
@@ -238,6 +242,10 @@ var metadataFields = []string{"metadata-location", "metadata"}
 func (r *caseRun) isReload(m mutation, first, replay rest.Response) bool {
 	fields := loadedFields[m.request.Operation().ID]
 	isAlike := replay.OK() && replay.Status == first.Status && replay.MediaType() == first.MediaType()
+	if id := m.request.Operation().ID; isAlike && id == "updateProperties" {
+		// A second execution returns the same lists, but changes nothing that the caller could see.
+		return listsSameKeys(first, replay) && !r.probeOperation(id).ignoresKey
+	}
 	if fields == nil || m.subject == nil || !isAlike {
 		return false
 	}
@@ -247,13 +255,25 @@ func (r *caseRun) isReload(m mutation, first, replay rest.Response) bool {
 	})
 }
 
+// listsSameKeys reports whether two responses to updateProperties differ only in which removals they
+// list as missing. A replay that is computed from the current properties finds them all missing.
+func listsSameKeys(a, b rest.Response) bool {
+	lists := func(got rest.Response) any {
+		removals := slices.Concat(rest.AsList(got.Value("removed")), rest.AsList(got.Value("missing")))
+		return map[string]any{"updated": got.Value("updated"), "removed": removals}
+	}
+	return rest.JSONDifference("", lists(a), lists(b)) == ""
+}
+
 // isReloadOf is isReload for concurrent responses, where it's unknown which one came first. The
 // reload may only add to the other response, or a damaged replay would pass as the original.
 func (r *caseRun) isReloadOf(m mutation, original, reload rest.Response) bool {
 	fields := loadedFields[m.request.Operation().ID]
 	contradicts := func(name string) bool { return !isSubset(name, original.Value(name), reload.Value(name)) }
-	return fields != nil && original.Value(fields[0]) != nil && !slices.ContainsFunc(fields, contradicts) &&
-		r.isReload(m, original, reload)
+	if fields != nil && (original.Value(fields[0]) == nil || slices.ContainsFunc(fields, contradicts)) {
+		return false
+	}
+	return r.isReload(m, original, reload)
 }
 
 // isSubset reports whether two JSON values are equal, ignoring fields that only whole has.
@@ -355,8 +375,11 @@ func testRetryAfterUndo(r *caseRun, f *firstAttempt) error {
 	if err := undone.test(r, f); err != nil {
 		return err
 	}
-	got := r.Send(f.request, rest.WithKey(newKey()))
-	after := f.readState()
+	second := r.sendWithNewKey(f.preparedRequest)
+	if err := r.retryIfApplied(second, f.after); err != nil {
+		return err
+	}
+	got, after := second.response, f.readState()
 	if got.OK() && after.equal(f.after) {
 		return runner.Failf("the same request with a new key got %v, but was not executed", got).
 			Because(runner.MergedRequests).Wantf("a change to the catalog")
@@ -386,6 +409,14 @@ func testConcurrent(r *caseRun, p *preparedRequest) error {
 		})
 	}
 	wait.Wait()
+	// If even a lone first attempt gets a 5xx, the race is not to blame for it.
+	if i := slices.IndexFunc(responses, isServerError); i >= 0 && !r.probeOperation(r.operation.ID).acceptsKey {
+		f := &firstAttempt{preparedRequest: p, key: key, response: responses[i]}
+		if err := r.retryIfApplied(f, before); err != nil {
+			return err
+		}
+		responses[i] = f.response
+	}
 	after := p.readState()
 	label := fmt.Sprintf("%d concurrent requests with the same key", len(responses))
 	failed := slices.IndexFunc(responses, func(r rest.Response) bool { return !r.OK() })
@@ -445,16 +476,4 @@ func formatResponses(responses []rest.Response) string {
 		texts = append(texts, fmt.Sprintf("%s (%d times)", text, counts[text]))
 	}
 	return strings.Join(texts, "; ")
-}
-
-func testReplayedETag(r *caseRun, f *firstAttempt) error {
-	want := f.response.Header.Get("ETag")
-	if want == "" {
-		return runner.Skipf("the response has no ETag")
-	}
-	replay := r.Send(f.request, rest.WithKey(f.key))
-	if got := replay.Header.Get("ETag"); got != want {
-		return runner.Failf("the first response had the ETag %s, but the replay had %q", want, got).About(replay).Wantf("the ETag %s", want)
-	}
-	return nil
 }

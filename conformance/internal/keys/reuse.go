@@ -167,6 +167,12 @@ var malformedKeys = []malformedKey{
 func testMalformedKeys(r *caseRun, p *preparedRequest) error {
 	var accepted, rejected []string
 	var lastAccepted, lastRejected rest.Response
+	setUp := slices.Clone(r.Calls)
+	// Each change is undone, so the other keys play no part in a failure.
+	keepOnly := func(wrong rest.Response) {
+		calls := rest.CallsUntil(r.Calls, wrong)
+		r.Calls = append(setUp, calls[len(calls)-1])
+	}
 	before := p.readState()
 	for _, m := range malformedKeys {
 		if m.otherVersion && p.state == nil {
@@ -197,9 +203,11 @@ func testMalformedKeys(r *caseRun, p *preparedRequest) error {
 	}
 	switch {
 	case len(accepted) > 0:
+		keepOnly(lastAccepted)
 		return runner.Failf("%s", describeMalformed(accepted, strconv.Itoa(lastAccepted.Status))).
 			About(lastAccepted).Wantf("400")
 	case len(rejected) > 0:
+		keepOnly(lastRejected)
 		return runner.FailAt(runner.Quality, "%s", describeMalformed(rejected, lastRejected.String()+" instead of 400")).
 			About(lastRejected).Wantf("400")
 	}

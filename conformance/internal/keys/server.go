@@ -28,7 +28,8 @@ func testAdvertisedLifetime(r *caseRun) error {
 		return runner.Failf("%s is inside %q, where clients don't look for it; move it to the top level of the GET /v1/config response. "+
 			"Until then, use --all to test keys anyway", rest.LifetimeField, section)
 	case config.Lifetime == nil && r.Options.All:
-		return runner.Failf(noLifetime)
+		// The field is optional. Existing baselines identify this failure by its harm.
+		return runner.WrongData.Failf(noLifetime).At(runner.Quality)
 	case config.Lifetime == nil:
 		return runner.Skipf(needsAll)
 	case !isString || err != nil:
@@ -101,6 +102,7 @@ func testLifetimeEnd(r *caseRun) error {
 	if err := wait.For(r.Ctx, lifetime*9/10-time.Since(started)); err != nil {
 		return err
 	}
+	f.retryOptions.Note = fmt.Sprint(rest.LateNote, (lifetime * 9 / 10).Seconds())
 	err = r.checkRetry(f, fmt.Sprintf("a retry after 90%% of the %s key lifetime", formatDuration(lifetime)))
 	if err != nil && time.Since(started) >= lifetime {
 		return errTooSlow
@@ -111,7 +113,7 @@ func testLifetimeEnd(r *caseRun) error {
 	if err := wait.For(r.Ctx, lifetime/5); err != nil {
 		return err
 	}
-	late := r.Send(f.request, rest.WithKey(f.key))
+	late := r.Send(f.request, rest.SendOptions{Keys: []string{f.key}, Note: fmt.Sprint(rest.LateNote, (lifetime * 11 / 10).Seconds())})
 	if late.Err != nil || late.Status >= 500 {
 		return runner.FailAt(runner.Quality, "a retry after the key expired got %v", late).Wantf("a success or 4xx")
 	}

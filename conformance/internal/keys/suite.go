@@ -31,6 +31,7 @@ type Suite struct {
 
 	hasStuckKey     atomic.Bool // a case proved that a key stays busy forever
 	hasUnsharedKeys atomic.Bool // a probe saw a retry executed only on a new connection
+	losesRecords    atomic.Bool // the same kind of retry was both replayed and executed
 }
 
 // NewSuite returns a suite for one run.
@@ -82,7 +83,7 @@ func (s *Suite) newCase(operation string, d *definition) runner.Case {
 // IgnoresKey reports whether the server re-executes retries of the operation. Call it after the
 // run.
 func (s *Suite) IgnoresKey(operation string) bool {
-	return s.probes[operation].last.ignoresKey && !s.hasUnsharedKeys.Load()
+	return s.probes[operation].last.ignoresKey && s.RootCause(runner.SecondEffect) == runner.SecondEffect
 }
 
 // Problem explains why the operation fails even without a key, or returns "" if it works. Call it

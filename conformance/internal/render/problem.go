@@ -13,7 +13,7 @@ import (
 // Limits of a curl script in a terminal or a Markdown summary. The other formats have no limit.
 const (
 	maxScriptLines   = 40
-	maxScriptBytes   = 16000
+	maxScriptBytes   = 20000
 	maxCommandLength = 4000
 )
 
@@ -62,15 +62,14 @@ func (r Result) scriptSize() (size int) {
 	return size
 }
 
-// example returns the result that reproduces a problem best. It prefers one of the most serious
-// failures and the plain replay case, and avoids races because curl can't reproduce their timing.
+// example returns the result that reproduces a problem best. It prefers a failure with a curl
+// script, then one of the most serious and the plain replay case, and avoids races because curl
+// can't control their timing.
 func example(group []Result) Result {
 	worst := group[0]
 	drawbacks := func(r Result) []int {
-		// A clock case shows eviction only if other cases run at the same time.
-		needsLoad := strings.HasPrefix(r.Case, "clock-") && runner.Cause(r.SavedSignature) == runner.ForgottenKey
 		return []int{
-			count(r.Status != worst.Status), count(!r.hasShortScript()), count(needsLoad),
+			count(r.Status != worst.Status), count(!r.hasShortScript()), count(r.NeedsConform), count(r.MayNeedLoad),
 			count(r.Label() != worst.Label()), count(r.Case != "replay"),
 			count(r.Case == "forms"), // its finding lists every variant, and it may have failed in a race
 			count(runner.DependsOnTiming(r.Case)), r.scriptSize(),
@@ -87,17 +86,44 @@ func count(condition bool) int {
 	return 0
 }
 
-// describeAffected names the cases of a problem, or only their operations if there are many.
+// onlyVariants returns the request variants that failed, or nil if an ordinary request failed too.
+func onlyVariants(results []Result) (variants []string) {
+	for _, r := range results {
+		if r.Variants == nil {
+			return nil
+		}
+		for _, variant := range r.Variants {
+			if !slices.Contains(variants, variant) {
+				variants = append(variants, variant)
+			}
+		}
+	}
+	return variants
+}
+
+// describeAffected names the cases of a problem, or only their operations if there are many. If an
+// operation fails only for some variants of its request, it names them.
 func describeAffected(group []Result) string {
 	const maxCases = 4
-	if len(group) <= maxCases {
-		return joinNames(group)
+	label := Result.Name
+	var prefix string
+	if len(group) > maxCases {
+		label = func(r Result) string { return r.Operation }
+		prefix = fmt.Sprintf("%d cases in ", len(group))
 	}
-	operations := distinct(group, func(r Result) string { return r.Operation })
-	if i := slices.Index(operations, runner.ServerWide); i >= 0 {
-		operations = append(slices.Delete(operations, i, i+1), "the server-wide checks")
+	var names, last []string
+	for _, same := range GroupBy(group, label) {
+		name := label(same[0])
+		if variants := onlyVariants(same); variants != nil {
+			name += " (" + strings.Join(variants, ", ") + ")"
+		}
+		if name == runner.ServerWide {
+			last = []string{"the server-wide checks"}
+		} else {
+			names = append(names, name)
+		}
 	}
-	return fmt.Sprintf("%d cases in %s", len(group), strings.Join(operations, ", "))
+	return prefix + strings.Join(append(names, last...), ", ")
 }
 
 // distinct returns the distinct keys of the results, in order of appearance.

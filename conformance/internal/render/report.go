@@ -90,6 +90,12 @@ type Result struct {
 	IsUnsteady bool
 	// SavedSignature is conformance.Result.Signature.
 	SavedSignature string
+	// NeedsConform is true if curl can't reproduce the problem, so Commands runs conform instead.
+	NeedsConform bool
+	// MayNeedLoad is true if the problem may occur only while other cases are running.
+	MayNeedLoad bool
+	// Variants describes the request variants that failed, if the case tests only variants.
+	Variants []string
 }
 
 // Name returns OPERATION/CASE.

@@ -63,6 +63,9 @@ func writeShortProblem(out *strings.Builder, group []Result, isDetailed bool) {
 		shown = reproduced
 	}
 	heading := shown.heading()
+	if variants := onlyVariants(group); len(variants) == 1 {
+		heading += " (for " + variants[0] + ")"
+	}
 	if shown.Status == runner.Inconclusive && len(group) > 1 {
 		heading = fmt.Sprintf("%d cases could not be decided", len(group))
 	}

@@ -342,7 +342,7 @@ func (r *Report) writeTable(out *strings.Builder) {
 	}
 	out.WriteString("\n\n")
 	for i, c := range columns {
-		label := fmt.Sprintf("%2d  %-16s %-8s ", i+1, c.ID, c.Level)
+		label := fmt.Sprintf("%2d  %-18s %-8s ", i+1, c.ID, c.Level)
 		writeHanging(out, label, strings.Repeat(" ", len(label)), c.Title)
 	}
 }

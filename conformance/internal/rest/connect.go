@@ -157,8 +157,8 @@ func (s *Client) connectError(r Request, got Response) error {
 		hint = "use --token or --credential"
 	case got.Status == http.StatusUnauthorized:
 		hint = "the server does not accept the token"
-	case r.Path == "/config" && got.Status == http.StatusNotFound && got.MediaType() != "application/json":
-		hint = "is this the URL of an Iceberg REST catalog, without /v1?"
+	case r.Path == "/config" && got.Status == http.StatusNotFound && !got.isIcebergError():
+		hint = "check that the URL ends with the catalog's base path, such as /api/catalog, without /v1"
 	case r.Path != "/config" && r.Path != listNamespaces.Path:
 		hint = "create the parent namespace, or change --parent-namespace"
 	case s.Target.Warehouse == "":

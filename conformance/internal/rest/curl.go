@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -42,13 +43,16 @@ func Commands(calls []Call, wrong Mark) []string {
 		lines[i] = c.curl(shell)
 	}
 	linkETags(calls, lines)
+	comparison := compareHeaders(calls, lines, wrong)
 	for _, path := range serverAssignedFields {
 		linkValues(calls, lines, path)
 	}
 	commands := shell.definitions
+	var slept float64
 	for i, c := range calls {
-		if seconds, isLate := strings.CutPrefix(c.Options.Note, LateNote); isLate {
-			commands = append(commands, "sleep "+seconds)
+		if age := c.Options.age(); age > slept {
+			commands = append(commands, "sleep "+strconv.FormatFloat(age-slept, 'f', -1, 32))
+			slept = age
 		}
 		if c.hasOneOfManyKeys() {
 			lines[i] = loopOverKeys(lines[i], c.Options.Keys[0], loopLength)
@@ -62,7 +66,13 @@ func Commands(calls []Call, wrong Mark) []string {
 			commands = append(commands, "wait")
 		}
 	}
-	return loopOverNames(commands)
+	return append(loopOverNames(commands), comparison...)
+}
+
+// age returns the seconds between a late retry and its first attempt, or 0 for other requests.
+func (o SendOptions) age() float64 {
+	seconds, _ := strconv.ParseFloat(strings.TrimPrefix(o.Note, LateNote), 64)
+	return seconds
 }
 
 func (c Call) isConcurrent() bool { return c.Options.IsConcurrent() }
@@ -148,13 +158,35 @@ func linkETags(calls []Call, lines []string) {
 		}
 		source := slices.IndexFunc(calls[:i], func(earlier Call) bool { return earlier.Response.Header.Get("ETag") == etag })
 		if source < 0 {
-			lines[i] += " -H " + quote("If-None-Match: "+etag)
+			lines[i] += " -H " + Quote("If-None-Match: "+etag)
 			continue
 		}
 		file := fmt.Sprintf("etag%d.txt", source+1)
 		lines[source] = strings.TrimSuffix(lines[source], " --etag-save "+file) + " --etag-save " + file
 		lines[i] += " --etag-compare " + file
 	}
+}
+
+// compareHeaders makes a first attempt and its marked replay save their headers if those differ, and
+// returns the commands that show the difference. Otherwise the two responses could look identical.
+func compareHeaders(calls []Call, lines []string, wrong Mark) (commands []string) {
+	replay := slices.IndexFunc(calls, wrong.isOn)
+	if replay < 0 || calls[replay].Options.Keys == nil {
+		return nil
+	}
+	first := slices.IndexFunc(calls, func(c Call) bool {
+		return slices.Equal(c.Options.Keys, calls[replay].Options.Keys) && c.Response.Status == wrong.Response.Status
+	})
+	for _, name := range []string{"Content-Type", "ETag"} {
+		if calls[first].Response.Header.Get(name) != wrong.Response.Header.Get(name) {
+			commands = append(commands, "grep -i '^"+name+":' first.headers replay.headers")
+		}
+	}
+	if commands != nil {
+		lines[first] += " -D first.headers"
+		lines[replay] += " -D replay.headers"
+	}
+	return commands
 }
 
 // linkValues finds the value at path in each response, and replaces its uses in later commands with
@@ -200,7 +232,12 @@ func replaceQuoted(line, value, replacement string) string {
 	})
 }
 
-func quote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
+// Quote returns text as a single shell word.
+func Quote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
+
+// curlCommand prints the status and negotiates content like Client.Send, whose transport asks for
+// gzip. On its own, --compressed would also offer encodings that the server may prefer.
+const curlCommand = `curl -sSg --compressed -w '%{stderr} %{http_code}\n' -H 'Accept: application/json' -H 'Accept-Encoding: gzip'`
 
 func (c Call) curl(shell *variables) string {
 	s, q := c.Options.Via, c.Request
@@ -208,12 +245,12 @@ func (c Call) curl(shell *variables) string {
 	if q.Method == http.MethodHead {
 		method = "-I"
 	}
-	words := append([]string{`curl -sSg -w '%{stderr} %{http_code}\n'`, method, quote(s.requestURL(q))}, s.Target.curlCredentials(c.Options)...)
+	words := append([]string{curlCommand, method, Quote(s.requestURL(q))}, s.Target.curlCredentials(c.Options)...)
 	for _, key := range c.Options.Keys {
 		words = append(words, "-H", shell.keyHeader(key, c.Options.ClockOffset))
 	}
 	for _, name := range slices.Sorted(maps.Keys(q.Header)) {
-		words = append(words, "-H", quote(name+": "+q.Header.Get(name)))
+		words = append(words, "-H", Quote(name+": "+q.Header.Get(name)))
 	}
 	if q.Body != nil {
 		body := shell.body(s.MaskCredentials(MaskSettings(string(q.EncodedBody()))))
@@ -230,7 +267,7 @@ func (t Target) curlCredentials(o SendOptions) (words []string) {
 	header := "Authorization"
 	if v := t.SigV4; v != nil {
 		header = movedAuthorization
-		words = append(words, "--aws-sigv4", quote("aws:amz:"+v.Region+":"+v.Service), `-u "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY"`)
+		words = append(words, "--aws-sigv4", Quote("aws:amz:"+v.Region+":"+v.Service), `-u "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY"`)
 		if v.SessionToken != "" {
 			words = append(words, `-H "X-Amz-Security-Token: $AWS_SESSION_TOKEN"`)
 		}
@@ -252,7 +289,7 @@ func (t Target) curlCredentials(o SendOptions) (words []string) {
 		words = append(words, `--cert "$CLIENT_CERT" --key "$CLIENT_KEY"`)
 	}
 	for _, name := range slices.Sorted(maps.Keys(t.Header)) {
-		words = append(words, "-H", quote(name+": ")+`"$`+strings.ToUpper(nonWord.ReplaceAllString(name, "_"))+`"`)
+		words = append(words, "-H", Quote(name+": ")+`"$`+strings.ToUpper(nonWord.ReplaceAllString(name, "_"))+`"`)
 	}
 	return words
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // minLoopLength is the number of similar commands that are worth a loop.
-const minLoopLength = 50
+const minLoopLength = 20
 
 var identifier = regexp.MustCompile(`\w+`)
 

@@ -42,6 +42,12 @@ func (m Mark) comment(c Call) string {
 // ErrorType returns the error type, with or without the "error" wrapper, or "" if there is none.
 func (r Response) ErrorType() string { return cmp.Or(r.Field("error", "type"), r.Field("type")) }
 
+// isIcebergError reports whether the body is an Iceberg error, with or without the "error" wrapper.
+// A router's JSON error may have a type or a code, but not both.
+func (r Response) isIcebergError() bool {
+	return r.Field("error", "type") != "" || r.Field("type") != "" && r.Value("code") != nil
+}
+
 // LastResponse returns the response of the last call, or the zero value.
 func LastResponse(calls []Call) Response {
 	if len(calls) == 0 {

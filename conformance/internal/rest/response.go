@@ -191,6 +191,8 @@ func describeBody(body []byte) string {
 		return "an empty body"
 	case json.Valid(body):
 		return fmt.Sprintf("%d bytes of JSON", len(body))
+	case bytes.HasPrefix(body, []byte("\x1f\x8b")): // the transport decompresses declared gzip data
+		return fmt.Sprintf("%d bytes of gzip data that Content-Encoding does not declare", len(body))
 	}
 	return fmt.Sprintf("%d bytes of invalid JSON", len(body))
 }

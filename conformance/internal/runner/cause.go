@@ -8,6 +8,11 @@ type Cause string
 const (
 	ConflictInProgress Cause = "409-in-progress"
 	UnsharedKeys       Cause = "unshared-keys"
+	LostRecords        Cause = "lost-records"
+	ReleasedKey        Cause = "released-key"
+	LargeResponse      Cause = "large-response"
+	MismatchedETag     Cause = "mismatched-etag"
+	MissingCredentials Cause = "missing-credentials"
 	StuckKey           Cause = "stuck-key"
 	Stored503          Cause = "stored-503"
 	SecondEffect       Cause = "second-effect"
@@ -70,6 +75,35 @@ var explanations = map[Cause]Explanation{
 		Why: "Retries are replayed on the first attempt's connection but not on a new one, " +
 			"and a client that lost a response always opens a new one.",
 		Advice: "Store keys in a database that all nodes share.",
+	},
+	LostRecords: {
+		Title:    "Some retries are executed again, while others like them are replayed",
+		Why:      "After a lost response, the retry may repeat the change, undo newer work or fail with a conflict.",
+		Advice:   "Find out why a record can be missing, such as a race, a failed write, an eviction or a node with its own store.",
+		Sentence: retryReturnsOutcome,
+		Source:   keyParameter,
+	},
+	ReleasedKey: {
+		Title:    "A request is applied but gets an error, and its retry is executed again or rejected",
+		Why:      "Clients retry after a 5xx, so the change is applied twice or reported as failed.",
+		Advice:   "Release a key after a 5xx only if nothing changed. Otherwise return the success, or another 5xx.",
+		Sentence: "Requests with the same key change the catalog at most once",
+		Source:   keyParameter,
+	},
+	LargeResponse: {
+		Title:  "The retry of a commit to a large table is executed again or rejected",
+		Why:    "A table with a few thousand snapshots is this large, so its commits are not safe to retry.",
+		Advice: "If a response is too large to store, still record the key, and reload the table or return a 5xx.",
+	},
+	MismatchedETag: {
+		Title:  "A replay pairs the original metadata with the ETag of newer metadata",
+		Why:    "The client's conditional loads then get 304, so it keeps reading the outdated table.",
+		Advice: "Store the ETag with the body, or reload both.",
+	},
+	MissingCredentials: {
+		Title:  "A replay lacks the storage credentials that the original response had",
+		Why:    "A client that lost the original response cannot write the table's files.",
+		Advice: "Vend new credentials for the replay; they don't need to be stored.",
 	},
 	StuckKey: {
 		Title:    "A key stays in progress after its first attempt has completed",

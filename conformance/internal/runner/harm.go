@@ -131,6 +131,15 @@ func Transientf(format string, args ...any) error {
 	return &Outcome{Status: Inconclusive, finding: fmt.Sprintf(format, args...), symptoms: []string{Transient}}
 }
 
+// UnknownOutcome is the symptom of a case that is inconclusive because a request was applied, but
+// both it and its retry got a 5xx.
+const UnknownOutcome = "unknown-outcome"
+
+// UnknownOutcomef returns an inconclusive outcome with the symptom UnknownOutcome.
+func UnknownOutcomef(format string, args ...any) error {
+	return &Outcome{Status: Inconclusive, finding: fmt.Sprintf(format, args...), symptoms: []string{UnknownOutcome}}
+}
+
 // DependsOnTiming reports whether a case can have different symptoms in two runs on the same
 // server.
 func DependsOnTiming(caseID string) bool {

@@ -74,6 +74,9 @@ func TestDeployments(t *testing.T) {
 			t.Logf("%+v in %v", report.Summary(), report.Duration)
 			for _, r := range report.Results {
 				canSkip := r.Operation == "fetchScanTasks" || slices.Contains(skipped[r.Case], r.Operation)
+				if operations, isLimited := tested[r.Case]; isLimited {
+					canSkip = !slices.Contains(operations, r.Operation)
+				}
 				if r.Status != conformance.Pass && (r.Status != conformance.Skipped || !canSkip) {
 					t.Error(describe(r))
 				}
@@ -131,6 +134,13 @@ func TestCatalog(t *testing.T) {
 			}
 		})
 	}
+}
+
+// tested maps each case that applies to few operations to those operations.
+var tested = map[string][]string{
+	"large-table":        {"updateTable"},
+	"later-etag":         {"createTable", "registerTable", "updateTable"},
+	"vended-credentials": nil, // a local warehouse needs none; package storage tests them
 }
 
 // skipped maps each case to the operations for which the suite skips it. All cases are skipped for

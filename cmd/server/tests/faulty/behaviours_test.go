@@ -236,3 +236,16 @@ func cachePerConnection() behaviour {
 			return fmt.Sprint(c.RemoteAddr, last)
 		}))
 }
+
+// mergeLevels rejects a namespace if another one exists whose levels spell the same text.
+func mergeLevels() behaviour {
+	var paths sync.Map // by the levels without separators
+	return on("createNamespace", func(c *call) *response {
+		levels := strings.Fields(strings.Trim(fmt.Sprint(c.body["namespace"]), "[]"))
+		other, found := paths.Swap(strings.Join(levels, ""), "/v1/namespaces/"+strings.Join(levels, "%1F"))
+		if found && c.send("GET", other.(string), "").status == 200 {
+			return respond(409)(c)
+		}
+		return nil
+	})
+}

@@ -57,6 +57,10 @@ var variantFaults = []catalogFault{
 	{"names the missing namespace of a table", ".*/client-error-type", rewriteResponse(`NoSuch(Table|View)`, "NoSuchNamespace")},
 	{"takes the beginning of a location for its parent", "createTable/similar-locations", refuseByPrefix()},
 	{"purges by the beginning of a location", "dropTable/similar-locations", purgeByPrefix()},
+	{"ignores the separator when it creates a namespace", "createNamespace/joined-levels", mergeLevels()},
+	{"ignores the separator when it finds a namespace's tables", "createNamespace/joined-levels", on("loadTable", editRequest(func(c *call) {
+		c.URL.Path, c.URL.RawPath = strings.Replace(c.URL.Path, "b/tables", "\x1fb/tables", 1), ""
+	}))},
 	{"lets _ in a namespace match any character", "(list|drop).*/similar-parents", on("list.*|dropNamespace", editRequest(func(c *call) {
 		c.URL.Path, c.URL.RawQuery = strings.Replace(c.URL.Path, "a_b", "axb", 1), strings.Replace(c.URL.RawQuery, "a_b", "axb", 1)
 	}))},

@@ -17,11 +17,13 @@ import (
 var clientFaults = []Fault{
 	{
 		Name: "keeps keys on each node, chosen by connection", Fails: []string{"replay"},
+		Heading:    "share their keys",
 		Operations: []string{"createTable/replay", "updateTable/replay", "dropTable/replay"}, Finding: "nodes probably don't share their keys",
 		install: keysPerConnection,
 	},
 	{
 		Name: "rounds the numbers in a replay", Fails: []string{"forms"},
+		Heading:    "replay differs",
 		Operations: []string{"updateTable/forms", "updateTable/replay"}, Finding: "snapshot-id",
 		install: changeReplayedBody(func(body []byte) []byte {
 			var value any
@@ -33,6 +35,7 @@ var clientFaults = []Fault{
 	},
 	{
 		Name: "reads a stored response as ISO 8859-1", Fails: []string{"forms"},
+		Heading:    "(for a non-ASCII property value)",
 		Operations: []string{"createNamespace/forms", "createNamespace/replay"}, Finding: "non-ASCII",
 		install: changeReplayedBody(func(body []byte) (garbled []byte) {
 			for _, b := range body {
@@ -43,11 +46,13 @@ var clientFaults = []Fault{
 	},
 	{
 		Name: "stores only 64 KiB of a response", Fails: []string{"forms"},
+		Heading:    "(for a body over 64 KiB)",
 		Operations: []string{"createTable/forms"}, Finding: "65535 bytes of invalid JSON",
 		install: changeReplayedBody(func(body []byte) []byte { return body[:min(len(body), 65535)] }),
 	},
 	{
 		Name: "rejects the retry of a key that looks expired", Fails: []string{"clock-behind"},
+		Heading:    "timestamp inside a key",
 		Operations: []string{"server/clock-behind"}, Finding: "got 422",
 		install: addMiddleware(func(g *guard, w http.ResponseWriter, r *http.Request) {
 			if g.hasRecord(r) && looksExpired(r.Header.Get("Idempotency-Key")) {
@@ -59,6 +64,7 @@ var clientFaults = []Fault{
 	},
 	{
 		Name: "computes the expiry from the timestamp in the key", Fails: []string{"clock-behind"},
+		Heading:    "timestamp inside a key",
 		Operations: []string{"server/clock-behind"}, Finding: "was executed",
 		install: changeGuard(func(g *guard) {
 			g.isFinal = func(r *http.Request, a *response) bool {
@@ -68,6 +74,7 @@ var clientFaults = []Fault{
 	},
 	{
 		Name: "never marks a key as completed", Fails: []string{"replay", "undone", "key-case"},
+		Heading:    "stays in progress",
 		Operations: []string{"createNamespace/replay", "createNamespace/undone", "createNamespace/key-case", "createNamespace/dropped"},
 		Finding:    "the first attempt completed", retryTimeout: shortRetryTimeout,
 		install: changeGuard(func(g *guard) {
@@ -76,6 +83,7 @@ var clientFaults = []Fault{
 	},
 	{
 		Name: "stores a 503 of a variant", Fails: []string{"forms"},
+		Heading:    "(for a purge)",
 		Operations: []string{"dropTable/forms"}, Finding: "stored a temporary error", retryTimeout: shortRetryTimeout,
 		install: changeGuard(func(g *guard) {
 			g.catalog = unavailableOnceFor(g.catalog, func(r *http.Request) bool {

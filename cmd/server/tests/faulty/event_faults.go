@@ -19,10 +19,12 @@ var commitCases = []string{"updateTable", "server/quick-retry", "server/many-com
 var eventFaults = []Fault{
 	{
 		Name: "does not store a commit that changes nothing", Fails: []string{"no-change"}, Operations: commitCases,
+		Heading: "changed nothing",
 		install: addMiddleware(forgetNoOpCommits),
 	},
 	{
 		Name: "does not store the refusal of a namespace with tables", Fails: []string{"other-refusal"}, Operations: []string{"dropNamespace"},
+		Heading: "final 4xx",
 		install: changeGuard(func(g *guard) {
 			g.isFinal = func(_ *http.Request, a *response) bool {
 				return isFinalStatus(a.status) && !strings.Contains(string(a.body), "NamespaceNotEmpty")
@@ -31,28 +33,34 @@ var eventFaults = []Fault{
 	},
 	{
 		Name: "stores no refusal, whatever happens before the retry", Fails: []string{"refusal"}, Operations: commitCases,
+		Heading: "final 4xx",
 		install: changeGuard(func(g *guard) {
 			g.isFinal = func(_ *http.Request, a *response) bool { return a.status < http.StatusBadRequest }
 		}),
 	},
 	{
 		Name: "keeps only the last key of each view", Fails: []string{"later-commit"}, Operations: []string{"replaceView"},
+		Heading: "after another client changes",
 		install: keepLastKeys("/views/", 1),
 	},
 	{
 		Name: "keeps the keys of a table in its metadata log", Fails: []string{"many-commits"}, Operations: commitCases,
+		Heading: "Keys are forgotten",
 		install: keepLastKeys("/tables/", 100),
 	},
 	{
 		Name: "loses the keys of a renamed table", Fails: []string{"renamed"}, Operations: commitCases,
+		Heading: "after another client changes",
 		install: forgetKeysOf(renamedTable),
 	},
 	{
 		Name: "purges the keys of a table with its files", Fails: []string{"dropped"}, Operations: commitCases,
+		Heading: "after another client changes",
 		install: forgetKeysOf(purgedTable),
 	},
 	{
 		Name: "responds with 500 if the table of a replay is gone", Fails: []string{"dropped"}, Operations: []string{"updateTable/dropped"},
+		Heading: "after another client changes",
 		install: replayCurrentTable(func(_, current *response) bool {
 			current.status = http.StatusInternalServerError
 			return true
@@ -60,15 +68,18 @@ var eventFaults = []Fault{
 	},
 	{
 		Name: "responds with 500 after a purge in the background", Fails: []string{"dropped"}, Operations: []string{"updateTable/dropped"},
+		Heading: "after another client changes",
 		install: failReplaysAfterPurge,
 	},
 	{
 		Name: "starts a new table without the keys of its name", Fails: []string{"recreated"}, Operations: commitCases,
+		Heading: "after another client changes",
 		install: forgetKeysOf(createdTable),
 	},
 	{
 		// The catalog itself recognizes a repeated append, as long as the table is unchanged.
 		Name: "recognizes an append by its snapshot instead of its key", Fails: []string{"quick-retry", "renamed", "dropped", "recreated"},
+		Heading:    "after another client changes",
 		Operations: []string{"updateTable/re*", "updateTable/dropped", "server/quick-retry"},
 		install: changeGuard(func(g *guard) {
 			g.acceptsKey = func(r *http.Request) bool {
@@ -78,10 +89,12 @@ var eventFaults = []Fault{
 	},
 	{
 		Name: "loads the table by its name for a replay", Fails: []string{"renamed", "dropped", "recreated"}, Operations: commitCases,
+		Heading: "after another client changes",
 		install: replayCurrentTable(func(_, _ *response) bool { return true }),
 	},
 	{
 		Name: "replays the metadata of a new table with the same name", Fails: []string{"recreated"}, Operations: commitCases, QualityOnly: true,
+		Heading: "after another client changes",
 		install: replayCurrentTable(func(_, current *response) bool { return current.status == http.StatusOK }),
 	},
 	{
@@ -91,6 +104,7 @@ var eventFaults = []Fault{
 	},
 	{
 		Name: "has separate keys for each token", Fails: []string{"new-token"}, Operations: commitCases,
+		Heading: "only with the token",
 		install: changeGuard(func(g *guard) {
 			g.fingerprint = func(r request) string { return r.token + "\n" + r.fingerprint() }
 			g.recordName = func(key, fingerprint string) string {
@@ -101,14 +115,17 @@ var eventFaults = []Fault{
 	},
 	{
 		Name: "compares the token instead of the principal", Fails: []string{"new-token"}, Operations: []string{"dropTable"},
+		Heading: "only with the token",
 		install: changeFingerprint(func(r *request) { r.principal = r.token }),
 	},
 	{
 		Name: "takes the minutes of the lifetime for seconds", Fails: []string{"late-retry"}, Operations: commitCases,
+		Heading: "Keys are forgotten",
 		install: changeGuard(func(g *guard) { g.lifetime = 30 * time.Second }),
 	},
 	{
-		Name: "keeps only the last 300 keys", Fails: []string{"late-retry"},
+		Name: "keeps only the last 300 keys", Fails: []string{"late-retry"}, NeedsLoad: true,
+		Heading:    "Keys are forgotten",
 		Operations: []string{"dropTable/late-retry", "server/many-*"},
 		install:    changeGuard(func(g *guard) { g.maxRecords = 300 }),
 	},

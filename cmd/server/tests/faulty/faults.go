@@ -35,6 +35,12 @@ type Fault struct {
 	Parent string
 	// Finding is a substring that every failed case's finding must contain. Optional.
 	Finding string
+	// Heading is a substring of the short report's first line about a failure. It is empty if the
+	// fault has no single cause.
+	Heading string
+	// NeedsLoad is true if the fault shows only while other cases are running, so that its script
+	// can't reproduce it.
+	NeedsLoad bool
 
 	// retryTimeout overrides the default conformance.Options.RetryTimeout. Optional.
 	retryTimeout time.Duration
@@ -82,9 +88,10 @@ func changeFingerprint(f func(*request)) func(*guard) http.Handler {
 var objectNames = regexp.MustCompile(`/(namespaces|tables|views)/[^/]+`)
 
 // Faults lists all faults.
-var Faults = slices.Concat(otherFaults, eventFaults, clientFaults, []Fault{
+var Faults = slices.Concat(otherFaults, eventFaults, clientFaults, outcomeFaults, []Fault{
 	{
-		Name: "executes every retry",
+		Name:    "executes every retry",
+		Heading: "A retry is executed again",
 		Fails: []string{
 			"replay", "undone", "concurrent", "other-resource", "other-body", "key-case", "refusal",
 		},
@@ -94,11 +101,13 @@ var Faults = slices.Concat(otherFaults, eventFaults, clientFaults, []Fault{
 	{
 		// The retry gets the stored response. Only the catalog shows the second execution.
 		Name:    "executes every retry, but replays the response",
+		Heading: "A retry is executed again",
 		Fails:   []string{"replay", "concurrent", "undone", "refusal"},
 		install: executeAndReplay,
 	},
 	{
 		Name:    "stores the key only after the first attempt",
+		Heading: "first attempt is running",
 		Fails:   []string{"concurrent"},
 		MayFail: []string{"disconnect"},
 		install: changeGuard(func(g *guard) {
@@ -108,12 +117,14 @@ var Faults = slices.Concat(otherFaults, eventFaults, clientFaults, []Fault{
 	},
 	{
 		Name:        "executes other requests with a used key",
+		Heading:     "key that is reused",
 		QualityOnly: true,
 		Fails:       []string{"other-operation", "other-resource", "other-body"},
 		install:     changeGuard(func(g *guard) { g.recordName = func(key, fingerprint string) string { return key + fingerprint } }),
 	},
 	{
 		Name:    "supports keys only for some operations",
+		Heading: "A retry is executed again",
 		Fails:   []string{"replay", "undone", "concurrent", "other-operation", "other-resource", "malformed-key", "key-case", "refusal"},
 		MayFail: []string{"disconnect"},
 		install: changeGuard(func(g *guard) {
@@ -122,16 +133,18 @@ var Faults = slices.Concat(otherFaults, eventFaults, clientFaults, []Fault{
 	},
 	{
 		// The record is written using the request's context.
-		Name:  "loses the key when the client disconnects",
-		Fails: []string{"disconnect"},
+		Name:    "loses the key when the client disconnects",
+		Heading: "first attempt is running",
+		Fails:   []string{"disconnect"},
 		install: changeGuard(func(g *guard) {
 			g.delayTested()
 			g.isFinal = func(r *http.Request, a *response) bool { return isFinalStatus(a.status) && r.Context().Err() == nil }
 		}),
 	},
 	{
-		Name:  "stores a success before the commit",
-		Fails: []string{"disconnect"},
+		Name:    "stores a success before the commit",
+		Heading: "first attempt is running",
+		Fails:   []string{"disconnect"},
 		install: changeGuard(func(g *guard) {
 			g.delayTested()
 			g.execute = func(catalog http.Handler, r *http.Request) *response {
@@ -145,20 +158,23 @@ var Faults = slices.Concat(otherFaults, eventFaults, clientFaults, []Fault{
 	},
 	{
 		Name:    "responds to concurrent requests with an invented success",
+		Heading: "first attempt is running",
 		Fails:   []string{"concurrent"},
 		MayFail: []string{"disconnect"},
 		install: respondWhileRunning(&response{status: http.StatusNoContent}),
 	},
 	{
 		Name:    "responds to concurrent requests with CommitFailedException",
+		Heading: "first attempt is running",
 		Fails:   []string{"concurrent"},
 		MayFail: []string{"disconnect"},
 		install: respondWhileRunning(errorResponse(http.StatusConflict, "CommitFailedException", "Another request is running")),
 	},
 	{
-		Name:   "responds to concurrent commits with 409 and Retry-After",
-		Fails:  []string{"concurrent"},
-		Golden: "concurrent-409",
+		Name:    "responds to concurrent commits with 409 and Retry-After",
+		Heading: "409 with Retry-After",
+		Fails:   []string{"concurrent"},
+		Golden:  "concurrent-409",
 		install: respondWhileRunning(func() *response {
 			a := retryLater()
 			a.status = http.StatusConflict
@@ -167,6 +183,7 @@ var Faults = slices.Concat(otherFaults, eventFaults, clientFaults, []Fault{
 	},
 	{
 		Name:         "stores a 503",
+		Heading:      "temporary error",
 		Fails:        []string{"replay", "undone", "refusal"},
 		NewlyFails:   []string{"undone", "refusal"},
 		Operations:   []string{"createTable/replay", "createTable/undone", "updateTable/replay", "updateTable/refusal", "dropTable/replay"},
@@ -179,6 +196,7 @@ var Faults = slices.Concat(otherFaults, eventFaults, clientFaults, []Fault{
 	},
 	{
 		Name:        "responds with 401 to the retry of an applied commit",
+		Heading:     "token has expired",
 		QualityOnly: true,
 		Fails:       []string{"expired-token"},
 		Operations:  []string{"server/expired-token"},
@@ -186,6 +204,7 @@ var Faults = slices.Concat(otherFaults, eventFaults, clientFaults, []Fault{
 	},
 	{
 		Name:       "ignores the key of a staged table",
+		Heading:    "A retry is executed again (for a staged creation)",
 		Fails:      []string{"forms"},
 		Operations: []string{"createTable/forms", "createTable/replay"},
 		install: changeGuard(func(g *guard) {
@@ -196,41 +215,48 @@ var Faults = slices.Concat(otherFaults, eventFaults, clientFaults, []Fault{
 	},
 	{
 		Name:    "stores a 401",
+		Heading: "before authentication",
 		Fails:   []string{"authorization"},
 		install: store401,
 	},
 	{
 		Name:    "replays without authentication",
+		Heading: "before authentication",
 		Fails:   []string{"authorization"},
 		install: replayToAnyone,
 	},
 	{
-		Name:  "does not store a final 4xx",
-		Fails: []string{"refusal"},
+		Name:    "does not store a final 4xx",
+		Heading: "final 4xx",
+		Fails:   []string{"refusal"},
 		install: changeGuard(func(g *guard) {
 			g.isFinal = func(_ *http.Request, a *response) bool { return a.status < 400 }
 		}),
 	},
 	{
 		Name:        "compares only the key",
+		Heading:     "key that is reused",
 		QualityOnly: true,
 		Fails:       []string{"other-operation", "other-resource", "other-body"},
 		install:     changeGuard(func(g *guard) { g.fingerprint = func(r request) string { return r.principal } }),
 	},
 	{
 		Name:        "ignores the resource",
+		Heading:     "key that is reused",
 		QualityOnly: true,
 		Fails:       []string{"other-resource"},
 		install:     changeFingerprint(func(r *request) { r.path = objectNames.ReplaceAllString(r.path, "/$1/*") }),
 	},
 	{
 		Name:        "ignores the body",
+		Heading:     "key that is reused",
 		QualityOnly: true,
 		Fails:       []string{"other-body"},
 		install:     changeFingerprint(func(r *request) { r.body = "" }),
 	},
 	{
 		Name:        "compares only the length of the body",
+		Heading:     "key that is reused",
 		QualityOnly: true,
 		Fails:       []string{"other-body"},
 		install:     changeFingerprint(func(r *request) { r.body = strconv.Itoa(len(r.body)) }),
@@ -238,6 +264,7 @@ var Faults = slices.Concat(otherFaults, eventFaults, clientFaults, []Fault{
 	{
 		// Its database truncates the fingerprint.
 		Name:        "compares only the first 255 characters of the request",
+		Heading:     "key that is reused",
 		QualityOnly: true,
 		Fails:       []string{"other-body"},
 		install: changeGuard(func(g *guard) {
@@ -246,18 +273,21 @@ var Faults = slices.Concat(otherFaults, eventFaults, clientFaults, []Fault{
 	},
 	{
 		Name:        "ignores the query",
+		Heading:     "key that is reused",
 		QualityOnly: true,
 		Fails:       []string{"other-body"},
 		install:     changeFingerprint(func(r *request) { r.query = "" }),
 	},
 	{
 		Name:        "replays to other principals",
+		Heading:     "One principal",
 		QualityOnly: true,
 		Fails:       []string{"other-principal"},
 		install:     changeFingerprint(func(r *request) { r.principal = "" }),
 	},
 	{
 		Name:        "replaces the record when another principal uses the key",
+		Heading:     "One principal",
 		QualityOnly: true,
 		Fails:       []string{"other-principal"},
 		install: changeGuard(func(g *guard) {
@@ -270,6 +300,7 @@ var Faults = slices.Concat(otherFaults, eventFaults, clientFaults, []Fault{
 	},
 	{
 		Name:        "reveals the first response when it refuses a used key",
+		Heading:     "key that is reused",
 		QualityOnly: true,
 		Fails:       []string{"other-operation", "other-resource", "other-body", "other-principal"},
 		install: changeGuard(func(g *guard) {
@@ -284,6 +315,7 @@ var Faults = slices.Concat(otherFaults, eventFaults, clientFaults, []Fault{
 	},
 	{
 		Name:        "compares keys case-sensitively",
+		Heading:     "case-sensitively",
 		QualityOnly: true,
 		Fails:       []string{"key-case"},
 		install: changeGuard(func(g *guard) {
@@ -295,6 +327,7 @@ var Faults = slices.Concat(otherFaults, eventFaults, clientFaults, []Fault{
 	},
 	{
 		Name:        "accepts any UUID",
+		Heading:     "Malformed keys",
 		QualityOnly: true,
 		Golden:      "any-uuid",
 		Fails:       []string{"malformed-key"},
@@ -307,6 +340,7 @@ var Faults = slices.Concat(otherFaults, eventFaults, clientFaults, []Fault{
 	},
 	{
 		Name:        "accepts any text as a key",
+		Heading:     "Malformed keys",
 		QualityOnly: true,
 		Fails:       []string{"malformed-key"},
 		install: changeGuard(func(g *guard) {
@@ -315,13 +349,15 @@ var Faults = slices.Concat(otherFaults, eventFaults, clientFaults, []Fault{
 	},
 	{
 		Name:        "accepts two keys",
+		Heading:     "Malformed keys",
 		QualityOnly: true,
 		Fails:       []string{"malformed-key"},
 		install:     changeGuard(func(g *guard) { g.parseKey = func(values []string) (string, bool) { return parseUUIDv7(values[:1]) } }),
 	},
 	{
-		Name:  "refuses a malformed key on a read",
-		Fails: []string{"reads"},
+		Name:    "refuses a malformed key on a read",
+		Heading: "result of a read",
+		Fails:   []string{"reads"},
 		install: addMiddleware(func(g *guard, w http.ResponseWriter, r *http.Request) {
 			if values := r.Header.Values("Idempotency-Key"); len(values) > 0 && !isMutation(r) {
 				if _, ok := parseUUIDv7(values); !ok {
@@ -333,8 +369,9 @@ var Faults = slices.Concat(otherFaults, eventFaults, clientFaults, []Fault{
 		}),
 	},
 	{
-		Name:  "refuses a key on HEAD",
-		Fails: []string{"reads"},
+		Name:    "refuses a key on HEAD",
+		Heading: "result of a read",
+		Fails:   []string{"reads"},
 		install: addMiddleware(func(g *guard, w http.ResponseWriter, r *http.Request) {
 			if r.Method == http.MethodHead && r.Header.Get("Idempotency-Key") != "" {
 				w.WriteHeader(http.StatusBadRequest)
@@ -345,29 +382,34 @@ var Faults = slices.Concat(otherFaults, eventFaults, clientFaults, []Fault{
 	},
 	{
 		Name:    "replays reads",
+		Heading: "result of a read",
 		Fails:   []string{"reads"},
 		install: changeGuard(func(g *guard) { g.acceptsKey = func(*http.Request) bool { return true } }),
 	},
 	{
 		Name:    "replays without the body",
+		Heading: "replay differs",
 		Fails:   []string{"many-keys", "replay", "concurrent", "other-operation", "other-resource", "other-body", "key-case", "refusal", "etag"},
 		MayFail: []string{"disconnect"},
 		install: changeReplay(func(a *response) { a.header, a.body = http.Header{}, nil }),
 	},
 	{
 		Name:    "replays without the Content-Type",
+		Heading: "replay differs",
 		Fails:   []string{"many-keys", "replay", "concurrent", "other-operation", "other-resource", "other-body", "key-case", "refusal"},
 		MayFail: []string{"disconnect"},
 		install: changeReplay(func(a *response) { a.header.Set("Content-Type", "application/octet-stream") }),
 	},
 	{
 		Name:        "replays without the ETag",
+		Heading:     "replay differs",
 		Fails:       []string{"etag"},
 		QualityOnly: true,
 		install:     changeReplay(func(a *response) { a.header = http.Header{"Content-Type": a.header["Content-Type"]} }),
 	},
 	{
-		Name: "replays a 200 as a 201",
+		Name:    "replays a 200 as a 201",
+		Heading: "replay differs",
 		Fails: []string{
 			"many-keys", "replay", "undone", "concurrent", "other-operation", "other-resource", "other-body", "other-principal", "key-case",
 		},
@@ -380,6 +422,7 @@ var Faults = slices.Concat(otherFaults, eventFaults, clientFaults, []Fault{
 	},
 	{
 		Name:         "treats equal requests without a key as one",
+		Heading:      "are deduplicated",
 		Fails:        []string{"without-key"},
 		Inconclusive: true, // the suite sends equal requests without a key
 		install: addMiddleware(func(g *guard, w http.ResponseWriter, r *http.Request) {
@@ -392,12 +435,14 @@ var Faults = slices.Concat(otherFaults, eventFaults, clientFaults, []Fault{
 	},
 	{
 		Name:    "treats equal requests with different keys as one",
+		Heading: "are deduplicated",
 		Fails:   []string{"undone"},
 		install: ignoreNewKeys,
 	},
 	{
-		Name:  "advertises the lifetime as a property",
-		Fails: []string{"lifetime"},
+		Name:    "advertises the lifetime as a property",
+		Heading: "key lifetime is missing",
+		Fails:   []string{"lifetime"},
 		install: changeConfig(func(config map[string]any) {
 			config["overrides"] = map[string]any{lifetimeField: config[lifetimeField]}
 			delete(config, lifetimeField)
@@ -405,12 +450,14 @@ var Faults = slices.Concat(otherFaults, eventFaults, clientFaults, []Fault{
 	},
 	{
 		Name:        "advertises the lifetime in weeks",
+		Heading:     "key lifetime is missing",
 		Fails:       []string{"lifetime-java"},
 		QualityOnly: true,
 		install:     changeConfig(func(config map[string]any) { config[lifetimeField] = "P1W" }),
 	},
 	{
 		Name:       "deletes records before the end of the lifetime",
+		Heading:    "Keys are forgotten",
 		Fails:      []string{"lifetime-end"},
 		Operations: []string{"server/lifetime*"},
 		install: func(g *guard) http.Handler {
@@ -427,6 +474,7 @@ var Faults = slices.Concat(otherFaults, eventFaults, clientFaults, []Fault{
 	},
 	{
 		Name:        "has another error format for keys",
+		Heading:     "error format",
 		Fails:       []string{"error-format"},
 		QualityOnly: true,
 		install: changeGuard(func(g *guard) {
@@ -441,12 +489,14 @@ var Faults = slices.Concat(otherFaults, eventFaults, clientFaults, []Fault{
 	},
 	{
 		Name:       "checks a commit with a young key before it looks for the record",
+		Heading:    "after another client changes",
 		Fails:      []string{"quick-retry"},
 		Operations: []string{conformance.ServerWide},
 		install:    rejectRepeatedAppend(func(age time.Duration) bool { return age >= 0 }),
 	},
 	{
 		Name:       "takes a key from the future for a new key",
+		Heading:    "timestamp inside a key",
 		Fails:      []string{"clock-ahead"},
 		Operations: []string{conformance.ServerWide},
 		install:    rejectRepeatedAppend(func(age time.Duration) bool { return age < 0 }),

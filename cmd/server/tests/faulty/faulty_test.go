@@ -179,6 +179,7 @@ func TestFaults(t *testing.T) {
 				t.Errorf("the run failed: %v", failed)
 			}
 			expectShortReport(t, report, 1)
+			expectHeadingAndScripts(t, fault, report)
 			expectOldBaselinePasses(t, report, slices.Concat(fault.MayFail, fault.NewlyFails)...)
 			expectNoHiddenFinding(t, report)
 			if fault.Golden != "" {

@@ -56,7 +56,23 @@ func TestLegalServers(t *testing.T) {
 		"makes a duplicate wait":         {changeGuard((*guard).delayTested), []string{"updateTable/concurrent", "updateTable/disconnect"}},
 		"returns 503 to a duplicate":     {respondWhileRunning(retryLater()), []string{"updateTable/concurrent", "updateTable/disconnect"}},
 		"rejects keys that look expired": {addMiddleware(rejectOldKeys), []string{"server/clock-behind"}},
-		"rejects non-ASCII text":         {addMiddleware(rejectNonASCII), casesOf([]string{"replay", "forms"}, "createNamespace", "replaceView")},
+		"recomputes the replay of updateProperties": {changeReplayedBody(func(body []byte) []byte {
+			lists := decode(string(body))
+			lists["removed"], lists["missing"] = []any{}, lists["removed"]
+			return []byte(encode(lists))
+		}), casesOf([]string{"replay", "concurrent", "disconnect", "key-case"}, "updateProperties")},
+		"replays the success after an applied 500": {hideFirstSuccess, casesOf([]string{"replay", "undone", "concurrent", "authorization"}, "createTable", "updateTable")},
+		"returns 500 for a large replay": {changeReplay(func(a *response) {
+			if len(a.body) > 400_000 {
+				*a = *errorResponse(http.StatusInternalServerError, "CommitStateUnknownException", "The response was too large to store")
+			}
+		}), []string{"updateTable/large-table"}},
+		"replays the newer state with its ETag": {replayByLoading, casesOf([]string{"later-etag"}, "createTable", "updateTable")},
+		"vends new credentials for a replay": {
+			vendCredentials(`"config":{"s3.secret-access-key":"first"}`, `"storage-credentials":[{"prefix":"s3","config":{"s3.secret-access-key":"second"}}]`),
+			[]string{"createTable/vended-credentials"},
+		},
+		"rejects non-ASCII text": {addMiddleware(rejectNonASCII), casesOf([]string{"replay", "forms"}, "createNamespace", "replaceView")},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -109,6 +125,61 @@ func TestLeaseAfterDisconnectDoesNotFail(t *testing.T) {
 	r := runSuiteAt(pending.watch(t.Context()), t, Start(t, holdsLease), holdsLease, options).Results[0]
 	if r.Status != conformance.Inconclusive {
 		t.Errorf("%s: %s", r.Status, r.Finding)
+	}
+}
+
+// hideFirstSuccess returns 500 to a first attempt, although it records the success.
+func hideFirstSuccess(g *guard) http.Handler {
+	var seen sync.Map
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_, isRetry := seen.LoadOrStore(r.Header.Get("Idempotency-Key")+principalOf(r), true)
+		isHidden := !isRetry && isUnderTest(r)
+		a := serve(g, r)
+		if isHidden && a.status == http.StatusOK {
+			a = errorResponse(http.StatusInternalServerError, "RuntimeException", "A listener failed")
+		}
+		a.send(w)
+	})
+}
+
+// A 5xx for both an applied request and its retry is safe, but the case has nothing to compare.
+func TestUnknownOutcomeIsInconclusive(t *testing.T) {
+	t.Parallel()
+	keepsKey := changeGuard(func(g *guard) {
+		g.failAfterChange(http.StatusInternalServerError)
+		g.isFinal = func(*http.Request, *response) bool { return true }
+	})
+	report := runSuite(t, &Fault{install: keepsKey}, "updateTable/replay", "updateTable/undone")
+	if got := report.Result("updateTable", "replay"); got.Status != conformance.Inconclusive || report.ExitCode() != conformance.ExitInconclusive {
+		t.Errorf("the replay case is %s with exit code %d, want inconclusive: %s", got.Status, report.ExitCode(), got.Finding)
+	}
+	expectBaselinePasses(t, report, "fail updateTable/replay must refused-request 500\npass updateTable/without-key")
+}
+
+// The lifetime is optional, so only a misplaced or invalid one violates the spec.
+func TestMissingLifetimeIsQualityFinding(t *testing.T) {
+	t.Parallel()
+	fault := &Fault{install: changeConfig(func(config map[string]any) { delete(config, lifetimeField) })}
+	for isStrict, want := range map[bool]int{false: conformance.ExitPass, true: conformance.ExitFail} {
+		options := conformance.Options{All: true, Strict: isStrict, Only: []string{"server/lifetime", "dropTable/replay"}}
+		report := runSuiteAt(t.Context(), t, Start(t, fault), fault, options)
+		if got := report.Results[0]; got.Status != conformance.Fail || got.Level != conformance.Quality || report.ExitCode() != want {
+			t.Errorf("strict %v: %s (%s) with exit code %d, want a quality failure and %d", isStrict, got.Status, got.Level, report.ExitCode(), want)
+		}
+		expectBaselinePasses(t, report, "fail server/lifetime must wrong-data\npass dropTable/replay")
+	}
+}
+
+// expectBaselinePasses checks a report against the lines that release 0.10 wrote for its server.
+func expectBaselinePasses(t *testing.T, report *conformance.Report, lines string) {
+	t.Helper()
+	baseline, err := conformance.ReadBaseline(strings.NewReader(lines))
+	if err != nil {
+		t.Fatal(err)
+	}
+	baseline.Apply(report)
+	if code := report.ExitCode(); code != conformance.ExitPass {
+		t.Errorf("exit code %d with the baseline %q, want 0", code, lines)
 	}
 }
 

@@ -42,7 +42,8 @@ var otherFaults = []Fault{
 	},
 	{
 		Name: "refuses each updateProperties, but applies a part", Golden: "partial-effect", Inconclusive: true, QualityOnly: true,
-		Fails: []string{"partial-effect"}, Operations: []string{"updateProperties", "createNamespace"},
+		Heading: "rejected request changes",
+		Fails:   []string{"partial-effect"}, Operations: []string{"updateProperties", "createNamespace"},
 		install: changeGuard(func(g *guard) {
 			g.catalog = changeBody(g.catalog, "/properties", func(body map[string]any) *response {
 				if body["removals"] == nil {
@@ -55,6 +56,7 @@ var otherFaults = []Fault{
 	},
 	{
 		Name: "honors keys only for two operations", Golden: "two-operations",
+		Heading:    "A retry is executed again",
 		Fails:      []string{"replay", "undone", "other-operation", "malformed-key"},
 		Operations: []string{conformance.ServerWide, "*/replay", "*/undone", "*/other-operation", "*/malformed-key"},
 		install: changeGuard(func(g *guard) {

@@ -143,6 +143,7 @@ func replayCommands(t *testing.T, r conformance.Result) {
 	var statuses strings.Builder
 	cmd := exec.CommandContext(t.Context(), "sh", "-c", script)
 	cmd.Dir, cmd.Env, cmd.Stderr = t.TempDir(), []string{"PATH=" + os.Getenv("PATH"), "TOKEN=" + Token}, &statuses
+	cmd.Env = append(cmd.Env, "NEW_TOKEN="+Token+".new", "SECOND_TOKEN="+OtherToken)
 	if err := cmd.Run(); err != nil || want == nil || !slices.Equal(strings.Fields(statuses.String()), want) || strings.Contains(script, Token) {
 		t.Errorf("%s: %v, statuses %q:\n%s", r.Case, err, &statuses, script)
 	}

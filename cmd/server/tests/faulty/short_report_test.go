@@ -1,12 +1,16 @@
 package faulty
 
 import (
+	"context"
 	"fmt"
 	"net/http"
+	"os"
+	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -94,6 +98,99 @@ func expectShortReport(t *testing.T, report *conformance.Report, problems int) s
 		t.Errorf("a problem has no reproduction:\n%s", text)
 	}
 	return text
+}
+
+var (
+	firstProblem  = regexp.MustCompile(`(?m)^((?:\S.*\n)+)  FAIL \(`)
+	printedScript = regexp.MustCompile(`(?m)^  To reproduce (\S+):\n((?:    .*\n)+)`)
+)
+
+// expectHeadingAndScripts checks the first heading of the short report, and runs each of its
+// deterministic scripts against the server that it reports on.
+func expectHeadingAndScripts(t *testing.T, fault Fault, report *conformance.Report) {
+	t.Helper()
+	var out strings.Builder
+	if err := report.WriteShortText(&out); err != nil {
+		t.Fatal(err)
+	}
+	var heading string
+	if match := firstProblem.FindStringSubmatch(out.String()); match != nil {
+		heading = strings.Join(strings.Fields(match[1]), " ")
+	}
+	if !strings.Contains(heading, fault.Heading) {
+		t.Errorf("the first heading is %q, want %q in it", heading, fault.Heading)
+	}
+	for _, match := range printedScript.FindAllStringSubmatch(out.String(), -1) {
+		name, script := match[1], match[2]
+		runsConform := strings.HasPrefix(script, "    conform ")
+		if strings.HasSuffix(name, "/disconnect") && !runsConform {
+			t.Errorf("%s has a curl script, want a conform command:\n%s", name, script)
+		}
+		if runsConform || fault.NeedsLoad || strings.Contains(script, "    wait\n") {
+			continue
+		}
+		if fault.needsFakeClock() {
+			script = `sleep() { curl -s "` + report.Server + `/sleep?$1"; }` + "\n" + script
+		}
+		operation, id, _ := strings.Cut(name, "/")
+		result := *report.Result(operation, id)
+		result.Commands = []string{collapseLoops(script)}
+		replayCommands(t, result)
+	}
+}
+
+// collapseLoops makes each loop in a script print each of its distinct statuses once.
+func collapseLoops(script string) string {
+	return strings.ReplaceAll(script, "; done", " 2>>statuses; done; sort -u statuses >&2")
+}
+
+// Of the cases that find a race, the report prints the one whose script overlaps its requests.
+func TestRaceScriptOverlapsRequests(t *testing.T) {
+	t.Parallel()
+	fault := Faults[slices.IndexFunc(Faults, func(f Fault) bool { return f.Name == "stores the key only after the first attempt" })]
+	fault.Operations = []string{"updateTable/concurrent"}
+	report := runWithoutChance(t, fault)
+	// A disconnect finds the same bug, and its sequential script is shorter.
+	sequential := report.Results[0]
+	sequential.Case, sequential.Commands = "disconnect", sequential.Commands[:1]
+	report.Results = append(report.Results, sequential)
+	match := printedScript.FindStringSubmatch(expectShortReport(t, report, 1))
+	if match == nil || match[1] != "updateTable/concurrent" {
+		t.Fatalf("the report prints %q, want the script of updateTable/concurrent", match)
+	}
+
+	// This handler is so slow that the first attempt ends only once a duplicate is executing too.
+	var executions atomic.Int64
+	hold := overlapDuplicates().pause
+	server := Start(t, fault.with(func(g *guard, server http.Handler) http.Handler {
+		g.pause = func(ctx context.Context) error {
+			executions.Add(1)
+			return hold(ctx)
+		}
+		return server
+	}))
+	script := regexp.MustCompile(`http://[\d.:]+`).ReplaceAllString(match[2], server.URL)
+	cmd := exec.CommandContext(t.Context(), "sh", "-c", script)
+	cmd.Dir, cmd.Env = t.TempDir(), append(os.Environ(), "TOKEN="+Token)
+	if output, err := cmd.CombinedOutput(); err != nil || executions.Load() < 2 {
+		t.Errorf("the script executed the commit %d times, want at least 2: %v\n%s", executions.Load(), err, output)
+	}
+}
+
+// If only a variant of an operation ignores its key, the report doesn't blame the whole operation.
+func TestReportNamesVariants(t *testing.T) {
+	t.Parallel()
+	server := startCatalog(t, newGuard(newCatalog(t, t.TempDir())), firstOf(on("dropTable", ignoreKey), containing(`"stage-create":true`, ignoreKey)))
+	report, err := conformance.Run(t.Context(), conformance.Target{URL: server, Token: Token}, conformance.Options{
+		Only: []string{"dropTable/replay", "dropTable/undone", "dropTable/key-case", "dropTable/refusal", "createTable/replay", "createTable/forms"}, Keep: true,
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	const want = "Affected: 5 cases in dropTable, createTable (a staged creation)"
+	if text := expectShortReport(t, report, 1); !strings.Contains(text, want) {
+		t.Errorf("want %q in the report:\n%s", want, text)
+	}
 }
 
 func ignoreKey(c *call) *response {
@@ -199,7 +296,7 @@ func TestScriptFillsList(t *testing.T) {
 func replayLoop(t *testing.T, r conformance.Result, requests int) {
 	t.Helper()
 	for i, command := range r.Commands {
-		r.Commands[i] = strings.Replace(command, "; done", " 2>>statuses; done; sort -u statuses >&2", 1)
+		r.Commands[i] = collapseLoops(command)
 	}
 	r.Commands = append(r.Commands, fmt.Sprintf(`test "$(wc -l <statuses)" -eq %d`, requests))
 	replayCommands(t, r)

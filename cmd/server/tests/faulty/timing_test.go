@@ -20,7 +20,7 @@ import (
 // of depending on machine speed.
 func runWithoutChance(t *testing.T, fault Fault) *conformance.Report {
 	t.Helper()
-	if slices.Contains(fault.Fails, "lifetime-end") || slices.Contains(fault.Fails, "late-retry") {
+	if fault.needsFakeClock() {
 		return runOnFakeClock(t, fault)
 	}
 	var pending disconnects
@@ -35,6 +35,10 @@ func runWithoutChance(t *testing.T, fault Fault) *conformance.Report {
 		}
 	}
 	return report
+}
+
+func (f Fault) needsFakeClock() bool {
+	return slices.Contains(f.Fails, "lifetime-end") || slices.Contains(f.Fails, "late-retry")
 }
 
 // willDisconnect reports whether the suite will close the request's connection without reading the
@@ -178,7 +182,7 @@ func runInOrder(t *testing.T, fault Fault, operation, id string, o order) confor
 }
 
 // runOnFakeClock runs the suite and the server on a shared fake clock, which stands still during
-// each request.
+// each request. After the run, GET /sleep?SECONDS advances it.
 func runOnFakeClock(t *testing.T, fault Fault) (report *conformance.Report) {
 	t.Helper()
 	var clock atomic.Pointer[time.Time]
@@ -186,6 +190,10 @@ func runOnFakeClock(t *testing.T, fault Fault) (report *conformance.Report) {
 		g.now = func() time.Time { return *clock.Load() }
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Connection", "close") // the reader of an idle connection would stop the clock
+			if pause, err := time.ParseDuration(r.URL.RawQuery + "s"); err == nil && r.URL.Path == "/sleep" {
+				clock.Store(new(clock.Load().Add(pause)))
+				return
+			}
 			server.ServeHTTP(w, r)
 		})
 	}))

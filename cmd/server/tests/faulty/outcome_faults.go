@@ -1,0 +1,131 @@
+package faulty
+
+import (
+	"bytes"
+	"compress/gzip"
+	"net/http"
+	"strings"
+	"sync/atomic"
+)
+
+// outcomeFaults are bugs in which outcomes a server records, and in what its replays leave out.
+var outcomeFaults = []Fault{
+	{
+		Name: "releases the key after an applied request gets 500", Fails: []string{"replay", "undone", "authorization"},
+		Heading:    "is applied but",
+		Operations: []string{"createTable/replay", "updateTable/replay", "dropTable/undone", "createTable/authorization"},
+		Finding:    "was applied but got 500",
+		install:    changeGuard(func(g *guard) { g.failAfterChange(http.StatusInternalServerError) }),
+	},
+	{
+		Name: "releases the key after an applied request gets 504", Fails: []string{"replay"},
+		Heading:    "is applied but",
+		Operations: []string{"createTable/replay"}, Finding: "was applied but got 504",
+		install: changeGuard(func(g *guard) { g.failAfterChange(http.StatusGatewayTimeout) }),
+	},
+	{
+		Name: "does not record responses over 400 kB", Fails: []string{"large-table"},
+		Heading:    "large table",
+		Operations: []string{"updateTable/large-table", "updateTable/undone"},
+		install:    recordUpTo(400_000),
+	},
+	{
+		Name: "does not record responses over 64 KiB", Fails: []string{"forms"},
+		Heading:    "A retry is executed again (for a body over 64 KiB)",
+		Operations: []string{"updateTable/large-table", "updateTable/forms"},
+		install:    recordUpTo(64 << 10),
+	},
+	{
+		Name: "loses the record of every other key", Fails: []string{"undone"}, MayFail: []string{"replay", "key-case", "refusal"},
+		Heading:    "Some retries",
+		Operations: []string{"*Table/replay", "*Table/undone", "*Table/key-case", "*Table/refusal"},
+		install: changeGuard(func(g *guard) {
+			var keys atomic.Int64
+			g.isFinal = func(_ *http.Request, a *response) bool { return isFinalStatus(a.status) && keys.Add(1)%2 == 0 }
+		}),
+	},
+	{
+		Name: "rejects the retry of a variant", Fails: []string{"forms"}, Operations: []string{"dropTable/forms", "dropTable/replay"},
+		Heading: "gets an error (for a purge)",
+		install: addMiddleware(func(g *guard, w http.ResponseWriter, r *http.Request) {
+			if g.hasRecord(r) && purgedTable(readRequest(r)) != "" {
+				keyReused("The key has been used").send(w)
+				return
+			}
+			g.ServeHTTP(w, r)
+		}),
+	},
+	{
+		Name: "replays a compressed body without its encoding", Fails: []string{"replay"},
+		Heading:    "replay differs",
+		Operations: []string{"createTable/replay"},
+		install: addMiddleware(func(g *guard, w http.ResponseWriter, r *http.Request) {
+			isRetry := g.hasRecord(r)
+			a := serve(g, r)
+			if isRetry && r.Header.Get("Accept-Encoding") == "gzip" {
+				var compressed bytes.Buffer
+				writer := gzip.NewWriter(&compressed)
+				_, _ = writer.Write(a.body) // a buffer doesn't fail
+				_ = writer.Close()
+				a.setBody(compressed.Bytes())
+				a.status = http.StatusAccepted // so that a script's statuses show whether it asked for gzip
+			}
+			a.send(w)
+		}),
+	},
+	{
+		Name: "adds the current ETag to a replay", Fails: []string{"later-etag"},
+		Heading:    "ETag of newer",
+		Operations: []string{"createTable/etag", "updateTable/*etag", "updateTable/later-commit"},
+		install: addMiddleware(func(g *guard, w http.ResponseWriter, r *http.Request) {
+			isRetry := g.hasRecord(r)
+			a := serve(g, r)
+			if isRetry && strings.Contains(r.URL.Path, "/tables/") {
+				a.header = g.load(r.URL.EscapedPath()).header
+				a.setBody(a.body)
+			}
+			a.send(w)
+		}),
+	},
+	{
+		Name: "replays without the vended credentials", Fails: []string{"vended-credentials"},
+		Heading:    "storage credentials",
+		Operations: []string{"createTable/replay", "createTable/vended-credentials"},
+		install:    vendCredentials(`"config":{"s3.secret-access-key":"first"}`, `"config":{"s3.region":"eu-west-1","token":"catalog"}`),
+	},
+}
+
+// failAfterChange makes the first attempt of each keyed request return status after it is applied.
+func (g *guard) failAfterChange(status int) {
+	g.execute = func(catalog http.Handler, r *http.Request) *response {
+		a := serve(catalog, r)
+		if a.status >= http.StatusBadRequest {
+			return a
+		}
+		return errorResponse(status, "RuntimeException", "A listener failed")
+	}
+}
+
+// recordUpTo returns an install function for a server that releases the key if the response has more
+// than size bytes.
+func recordUpTo(size int) func(*guard) http.Handler {
+	return changeGuard(func(g *guard) {
+		g.isFinal = func(_ *http.Request, a *response) bool { return isFinalStatus(a.status) && len(a.body) <= size }
+	})
+}
+
+// vendCredentials returns an install function that adds a JSON field to the first response and to
+// the replay of a request that asks for credentials.
+func vendCredentials(first, replay string) func(*guard) http.Handler {
+	return addMiddleware(func(g *guard, w http.ResponseWriter, r *http.Request) {
+		field := first
+		if g.hasRecord(r) {
+			field = replay
+		}
+		a := serve(g, r)
+		if r.Header.Get("X-Iceberg-Access-Delegation") == "vended-credentials" {
+			a.setBody(append(bytes.TrimSuffix(bytes.TrimSpace(a.body), []byte("}")), ","+field+"}"...))
+		}
+		a.send(w)
+	})
+}

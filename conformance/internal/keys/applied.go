@@ -1,0 +1,53 @@
+package keys
+
+import (
+	"net/http"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
+)
+
+func isServerError(got rest.Response) bool {
+	return got.Err == nil && got.Status >= http.StatusInternalServerError
+}
+
+// retryIfApplied handles a first attempt that changed the catalog but got a 5xx, which is what keys
+// exist for. Like a client, it retries with the same key. If the retry succeeds without a second
+// effect, its response replaces f.response, and the case can continue.
+func (r *caseRun) retryIfApplied(f *firstAttempt, before catalogState) error {
+	options := rest.WithKey(f.key)
+	first := r.log.update(options, nil).first
+	if !isServerError(f.response) && !isServerError(first) {
+		return nil
+	}
+	applied := f.readState()
+	if applied.equal(before) {
+		return nil
+	}
+
+	got := f.response
+	if isServerError(got) {
+		first = got
+		got = r.Send(f.request, options)
+	} // otherwise Send has already retried, as it does after 502, 503 and 504
+	now := f.readState()
+	const format = "the first attempt was applied but got %v, and its retry "
+	switch {
+	case !now.equal(applied), first.Status != f.response.Status && checkOneEffect(before, now, "") != nil:
+		return runner.LostData.Failf(format+"was executed again and got %v. %s", first, got, describeChange(before, now)).
+			At(runner.Must).Because(runner.ReleasedKey).About(got).Wantf("no change to the catalog")
+	case got.OK():
+		f.response = got
+		return nil
+	case got.Refused() && !got.IsCallerSpecific():
+		return r.rejectionHarm(got).Failf(format+"got %v", first, got).
+			At(runner.Should).Because(runner.ReleasedKey).About(got).Wantf("a success or 5xx")
+	}
+
+	r.log.stalled = nil // the server may hold the key until it knows the outcome
+	if r.caseID != "replay" && !r.probeOperation(r.operation.ID).acceptsKey {
+		r.Decide()
+		return runner.Repeatsf("requests with a key are applied but get a 5xx; see the replay case")
+	}
+	return runner.UnknownOutcomef(format+"got %v, which is safe but leaves no outcome to replay", first, got)
+}

@@ -1,0 +1,69 @@
+package keys
+
+import (
+	"fmt"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
+)
+
+const (
+	largeTableSize = 1 << 20 // bytes of metadata
+	// Each commit adds 54 kB, so that limits on the size of a request play no part.
+	propertiesPerCommit = 200
+	largeTableCommits   = 20
+	// largeFormCommits make a table as large as the response to largeForm.
+	largeFormCommits = 2
+)
+
+// testLargeTable retries a commit whose response is too large for many stores.
+func testLargeTable(r *caseRun) error {
+	err := r.checkRetryAfterGrowth(largeTableCommits, largeTableSize)
+	if r.failsToo(err, func(r *caseRun) error { return r.checkRetryAfterGrowth(largeFormCommits, 0) }) {
+		return runner.Repeatsf("the retry also fails for a much smaller table; see the replay, undone and forms cases")
+	}
+	return err
+}
+
+// checkRetryAfterGrowth grows a table to at least minSize bytes, commits with a key, undoes the
+// commit and retries it. A server that can't replay the response may return a 5xx or a shorter
+// one, because neither harms the table.
+func (r *caseRun) checkRetryAfterGrowth(commits, minSize int) error {
+	p, err := r.prepare()
+	if err != nil {
+		return err
+	}
+	var grown rest.Response
+	for batch := 1; batch <= commits; batch++ {
+		properties := rest.Padding(batch, propertiesPerCommit)
+		properties["conform.step"] = "0"
+		grown = r.SendOrSetError(p.subject.setRequest(properties))
+	}
+	if r.Err == nil && len(grown.Body) < minSize {
+		return runner.Skipf("the server did not store all of the properties that make the table large")
+	}
+	f, err := r.sendFirstAttempt(p)
+	if err != nil {
+		return err
+	}
+	if err := exposeSecondRun(r, f); err != nil {
+		return err
+	}
+
+	label := fmt.Sprintf("the retry of a commit whose response had %d kB", len(f.response.Body)/1000)
+	want := f.readState()
+	got := r.Send(f.request, rest.WithKey(f.key))
+	err = checkUnchanged(f.mutation, want, label, got)
+	switch {
+	case err != nil:
+	case got.Refused():
+		err = r.rejectionHarm(got).Failf("%s got %v", label, got).Wantf("a success or 5xx")
+	case got.Status >= 500:
+		r.log.stalled = nil // a 503 is as safe as any other 5xx
+		r.Decide()
+		return runner.Passf("%s was not executed again, but got %d", label, got.Status)
+	default:
+		return got.Err
+	}
+	return nothing.rate(r, f, err)
+}
