@@ -280,8 +280,8 @@ func (cfg *Config) validate(s store.Store) error {
 		{cfg.MaxStoredBody >= 0 && cfg.MaxStoredBody <= httpmsg.MaxBody, "MaxStoredBody", cfg.MaxStoredBody, "must be between 0 and 1 GiB"},
 		{cfg.MaxRequestBody >= 0, "MaxRequestBody", cfg.MaxRequestBody, "must not be negative"},
 		{isOneOf(cfg.Mode, ModeTwoPhase, ModeTransactional), "Mode", cfg.Mode, "must be two-phase or transactional"},
-		{!slices.ContainsFunc(cfg.TenantHeaders, isInvalidHeaderName), "TenantHeaders", cfg.TenantHeaders, "must have only names of headers"},
-		{cfg.Mode != ModeTransactional || transactional, "Mode", cfg.Mode, "needs a store.Transactional as the store"},
+		{!slices.ContainsFunc(cfg.TenantHeaders, isInvalidHeaderName), "TenantHeaders", cfg.TenantHeaders, "must contain only valid header names"},
+		{cfg.Mode != ModeTransactional || transactional, "Mode", cfg.Mode, "requires a store that implements store.Transactional"},
 	} {
 		if !rule.valid {
 			return fmt.Errorf("runtime: Config.%s %s: %v", rule.field, rule.want, rule.value)
@@ -297,7 +297,7 @@ func (cfg *Config) validate(s store.Store) error {
 			}
 			mayLackKey := list.field == "ReadOnly" && op.isMutation()
 			if !op.Idempotent && !mayLackKey {
-				return fmt.Errorf("runtime: Config.%s has the operation %q, which accepts no idempotency key", list.field, op.ID)
+				return fmt.Errorf("runtime: Config.%s lists operation %q, which does not accept an idempotency key", list.field, op.ID)
 			}
 		}
 	}

@@ -39,8 +39,8 @@ func TestConfigErrorNamesField(t *testing.T) {
 			{"MaxRequestBody", runtime.Config{MaxRequestBody: -1}},
 			{"Mode", runtime.Config{Mode: "three-phase"}},
 			{"Mode", runtime.Config{Mode: runtime.ModeTransactional}}, // the store is not transactional
-			{`ReadOnly has the operation "loadTable",`, runtime.Config{ReadOnly: []*runtime.Operation{createTable, loadTable}}},
-			{`RequireKey has the operation "getToken",`, runtime.Config{RequireKey: []*runtime.Operation{getToken}}},
+			{`ReadOnly lists operation "loadTable",`, runtime.Config{ReadOnly: []*runtime.Operation{createTable, loadTable}}},
+			{`RequireKey lists operation "getToken",`, runtime.Config{RequireKey: []*runtime.Operation{getToken}}},
 			{"RequireKey[1] is nil", runtime.Config{RequireKey: []*runtime.Operation{createTable, nil}}},
 		} {
 			_, err := runtime.NewGuard(newMemory(t), test.cfg)

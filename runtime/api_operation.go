@@ -175,7 +175,7 @@ func (g *Guard) CheckOperations(operations []*Operation) error {
 	}
 	for _, op := range slices.Concat(g.cfg.ReadOnly, g.cfg.RequireKey) {
 		if ids[op.ID] && !containsOperation(operations, op) {
-			return fmt.Errorf("runtime: Config has the operation %q of another generated package", op.ID)
+			return fmt.Errorf("runtime: Config lists operation %q from a different generated package", op.ID)
 		}
 	}
 	return nil
@@ -202,7 +202,7 @@ func (op *Operation) checkKey() error {
 	case op.Idempotent && lacksHeaderName:
 		return fmt.Errorf("runtime: operation %q: KeyHeader must be a header name such as Idempotency-Key, not %q", op.ID, op.KeyHeader)
 	case !op.Idempotent && describesKey:
-		return fmt.Errorf("runtime: operation %q has KeyHeader or KeyRequired, but Idempotent is false", op.ID)
+		return fmt.Errorf("runtime: operation %q sets KeyHeader or KeyRequired, but Idempotent is false", op.ID)
 	}
 	return nil
 }
@@ -210,7 +210,7 @@ func (op *Operation) checkKey() error {
 // checkRoute returns an error if no request can match the method and path.
 func (op *Operation) checkRoute() error {
 	if op.Method == "" || op.Method != strings.ToUpper(strings.TrimSpace(op.Method)) {
-		return fmt.Errorf("runtime: operation %q: Method must be an HTTP method in upper case, not %q", op.ID, op.Method)
+		return fmt.Errorf("runtime: operation %q: Method must be an uppercase HTTP method, not %q", op.ID, op.Method)
 	}
 	if !op.Verbatim && pathtemplate.LooksMistaken(op.Path) {
 		return fmt.Errorf("runtime: operation %q: Path must have the form /v1/namespaces/{namespace}, not %q", op.ID, op.Path)

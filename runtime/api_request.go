@@ -89,7 +89,7 @@ func (r *Request) ParentLevels() ([]string, error) {
 	}
 	query, err := url.ParseQuery(r.http.URL.RawQuery)
 	if err != nil || len(query["parent"]) > 1 {
-		return nil, Errorf(http.StatusBadRequest, "", "Query parameter parent is given twice, or the query is not validly encoded")
+		return nil, Errorf(http.StatusBadRequest, "", "Query parameter parent is repeated, or the query string is malformed")
 	}
 	if query.Get("parent") == "" {
 		return nil, nil

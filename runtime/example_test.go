@@ -78,7 +78,7 @@ func ExampleWithPrincipal() {
 	// Output:
 	// 200 {"namespace":["db"]}
 	// 200 replayed {"namespace":["db"]}
-	// 422 {"error":{"message":"Idempotency-Key was used before with another request, or by another principal","type":"IdempotencyKeyReusedException","code":422}}
+	// 422 {"error":{"message":"Idempotency-Key was already used for a different request or by a different principal","type":"IdempotencyKeyReusedException","code":422}}
 	// 401 {"error":{"message":"Unknown token","type":"NotAuthorizedException","code":401}}
 }
 

@@ -80,7 +80,7 @@ func (h *wrappedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.next.ServeHTTP(w, r)
 	case h.isFiber:
 		g.sendError(w, r, route.op, withReason("wrong-set-up", Errorf(http.StatusInternalServerError, "",
-			"The server is set up wrongly: adaptor.HTTPMiddleware hides responses from the guard; "+
+			"The server is misconfigured: adaptor.HTTPMiddleware hides responses from the guard; "+
 				"serve runtime.Protect(adaptor.FiberApp(app), guard)")))
 	case h.defersToInnerLayer(route):
 		// The inner layer sends its subrequests to this position.

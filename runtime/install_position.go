@@ -87,8 +87,8 @@ func detectBypass(w http.ResponseWriter, h Handler) (http.ResponseWriter, Handle
 	return outer, func(w http.ResponseWriter, r *http.Request) error {
 		err := h(w, r)
 		if a, isBuffered := w.(*attempt); isBuffered && a.status == 0 && outer.DetectBypass() {
-			return stateUnknownError("wrong-set-up", "The response is lost",
-				errors.New("the handler has written its response past the guard; serve runtime.Protect(router, guard)"))
+			return stateUnknownError("wrong-set-up", "The response was lost",
+				errors.New("the handler's response bypassed the guard; serve runtime.Protect(router, guard)"))
 		}
 		return err
 	}
@@ -110,8 +110,8 @@ func (g *Guard) warnAboutPosition(r *http.Request, state *requestState) {
 		return
 	}
 	if !g.hasWarned.Swap(true) {
-		g.cfg.Logger.Warn("wrap the server in Protect: if your authentication refuses the retry of a commit, " +
-			"clients delete files of the table")
+		g.cfg.Logger.Warn("wrap the server in Protect: without it, if your authentication rejects a retried commit, " +
+			"clients may delete files that the table still uses")
 	}
 }
 
@@ -143,7 +143,7 @@ func (g *Guard) warnAboutIgnoredKeys(server http.Handler) http.Handler {
 		// Authentication may have rejected the request before it reached a generated handler.
 		if route, _ := g.served.routes().find(method, path); route == nil && !g.hasIgnoredKey.Swap(true) {
 			// Don't log the path: on an unknown route, it may contain a secret.
-			g.cfg.Logger.Warn("Idempotency-Key ignored on a route that the guard does not know, so a retry runs again; "+
+			g.cfg.Logger.Warn("Idempotency-Key ignored on a route unknown to the guard, so a retry runs again; "+
 				"declare the route with its key in your spec or an overlay, generate a package, "+
 				"and register it or pass its Operations to Protect (logged once)",
 				slog.String("method", method[:min(len(method), 16)]))

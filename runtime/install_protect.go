@@ -21,14 +21,14 @@ func (g *Guard) checkOutermost(operations, served []*Operation) {
 	if g.cfg.Authorize != nil {
 		if len(served) == 0 {
 			panic("runtime: Protect would call Config.Authorize before your authentication; " +
-				"also add runtime.Middleware(guard, runtime.IcebergOperations()) after the authentication")
+				"also add runtime.Middleware(guard, runtime.IcebergOperations()) after your authentication")
 		}
 		return
 	}
 	for _, op := range operations {
 		if op.needsPrincipal() && !slices.Contains(served, op) {
 			panic(fmt.Sprintf("runtime: Protect runs before your authentication, so all clients would share the keys of %s; "+
-				"use the generated handlers, or runtime.Middleware(guard, Operations) after the authentication", op.ID))
+				"use the generated handlers, or runtime.Middleware(guard, Operations) after your authentication", op.ID))
 		}
 	}
 }
@@ -108,8 +108,8 @@ func (p *protection) checkUnguardedSuccess(r *http.Request, route *endpoint) {
 		}
 	}
 	if _, isKnown := p.unguarded.LoadOrStore(route.route, true); !isKnown {
-		g.cfg.Logger.Error("a mutation with a key has succeeded without the guard, so its retry may run again; "+
-			"add Middleware to all routes, before you register them (logged once for each operation)",
+		g.cfg.Logger.Error("a keyed mutation succeeded without passing through the guard, so a retry may run it again; "+
+			"add Middleware to all routes before registering them (logged once per operation)",
 			"operation", op.ID, "route", logText(r.Method+" "+r.URL.EscapedPath()),
 			"protect-takes-over", p.outermost != nil && !op.needsPrincipal())
 	}

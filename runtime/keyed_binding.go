@@ -44,16 +44,16 @@ var (
 // in 8-4-4-4-12 form, which must be a UUIDv7 unless anyVersion is true.
 func parseKey(header string, values []string, anyVersion bool) (string, error) {
 	if len(values) != 1 {
-		return "", Errorf(http.StatusBadRequest, "", "%s must be sent once", header)
+		return "", Errorf(http.StatusBadRequest, "", "%s must be sent exactly once", header)
 	}
 	id, err := uuid.Parse(values[0])
 	switch {
 	case err != nil || len(values[0]) != 36:
-		return "", Errorf(http.StatusBadRequest, "", "%s must be a UUID of 36 characters", header)
+		return "", Errorf(http.StatusBadRequest, "", "%s must be a 36-character UUID", header)
 	case id.Variant() != uuid.RFC4122:
-		return "", Errorf(http.StatusBadRequest, "", "%s must be a UUID of the variant of RFC 9562", header)
+		return "", Errorf(http.StatusBadRequest, "", "%s must be an RFC 9562 UUID", header)
 	case id.Version() != 7 && !anyVersion:
-		return "", Errorf(http.StatusBadRequest, "", "%s must be a UUID of version 7, not %d", header, id.Version())
+		return "", Errorf(http.StatusBadRequest, "", "%s must be a version 7 UUID, not version %d", header, id.Version())
 	}
 	return strings.ToLower(values[0]), nil
 }

@@ -64,7 +64,7 @@ func (k *keyedRequest) checkLateCommit() error {
 }
 
 func waitedTooLongError() *reasonedError {
-	return notExecutedError("waited-too-long", "The request has waited too long, and was not executed")
+	return notExecutedError("waited-too-long", "The request waited too long and was not executed")
 }
 
 // recheckPermission returns an error if the caller has lost its permission, or if the check is
@@ -74,7 +74,7 @@ func (k *keyedRequest) recheckPermission() error {
 	defer cancel()
 	if _, err := k.g.authorize(k.r.WithContext(ctx), k.state); err != nil {
 		// The hook's error text may quote a token.
-		return fmt.Errorf("a second call of Config.Authorize has ended with the status %d", toError(err).Status)
+		return fmt.Errorf("the second call to Config.Authorize returned %d", toError(err).Status)
 	}
 	if len(k.caller.Credentials()) == 0 {
 		return nil
@@ -86,7 +86,7 @@ func (k *keyedRequest) recheckPermission() error {
 		return nil
 	}
 	if found.Result == verdict.ReadDenied || found.LeavesRightUnknown() {
-		return fmt.Errorf("a second check of the caller's token has failed: %w", found.Failure())
+		return fmt.Errorf("rechecking the caller's token failed: %w", found.Failure())
 	}
 	return nil
 }

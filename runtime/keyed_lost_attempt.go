@@ -101,7 +101,7 @@ func (x *exchange) reconcile(ctx context.Context) (found finding) {
 	}, nil, nil)
 	switch {
 	case err != nil:
-		x.log().Error("could not find out whether a lost attempt was applied", slog.Any("cause", err))
+		x.log().Error("could not determine whether a lost attempt was applied", slog.Any("cause", err))
 	case result == ReconcileNotApplied:
 		found.Trace = verdict.RuledOut
 	case result == ReconcileApplied:
@@ -118,7 +118,7 @@ func (x *exchange) reconciledResponse(ctx context.Context, body any) *attempt {
 	return x.runHandler(ctx, func(w http.ResponseWriter, r *http.Request) error {
 		x.state.setResponse(response)
 		if body == nil && (x.state.op.Status == 0 || httpmsg.AllowsBody(x.state.op.Status)) {
-			return stateUnknownError("response-lost", "An earlier attempt of this request was applied, but its response is lost", nil)
+			return stateUnknownError("response-lost", "An earlier attempt of this request was applied, but its response was lost", nil)
 		}
 		return writeBody(w, r, body)
 	})

@@ -136,7 +136,7 @@ func (k *keyedRequest) replayStored(o *store.Outcome) error {
 		return k.notReplayableError(err.Error(), fmt.Errorf("kind %q", o.Kind))
 	}
 	if len(body) > 0 && !httpmsg.AllowsBody(o.Status) {
-		return k.notReplayableError("it has a body, which its status does not allow", nil)
+		return k.notReplayableError("it has a body, but its status does not allow one", nil)
 	}
 	a := &attempt{status: o.Status, header: k.w.Header().Clone()}
 	a.body.Write(body)
@@ -200,9 +200,9 @@ func (k *keyedRequest) sendReplay(a *attempt, stored http.Header) error {
 func (k *keyedRequest) notReplayableError(reason string, cause error) error {
 	k.observe(EventNotReplayable)
 	e := Errorf(http.StatusInternalServerError, "",
-		"This request was executed before and is not executed again, but its record cannot be replayed: %s", reason)
+		"This request was already executed and will not be executed again, but its record cannot be replayed: %s", reason)
 	// For a non-UUID key, this is the hash under which it is stored.
-	e.Cause = fmt.Errorf("record of key %s", k.key.Claim.Key)
+	e.Cause = fmt.Errorf("record for key %s", k.key.Claim.Key)
 	if cause != nil {
 		e.Cause = fmt.Errorf("%w: %w", e.Cause, cause)
 	}

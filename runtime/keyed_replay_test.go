@@ -116,7 +116,7 @@ func TestReplayedBodies(t *testing.T) {
 				server.send(r).want(200, test.body)
 				if test.kind != store.KindOmitted {
 					server.send(r).wantReplay(200, test.body)
-				} else if got := server.send(r).wantError(500, runtime.TypeStateUnknown); !strings.Contains(got.Body.String(), "too large to be stored") {
+				} else if got := server.send(r).wantError(500, runtime.TypeStateUnknown); !strings.Contains(got.Body.String(), "too large to store") {
 					t.Errorf("message does not contain the reason: %s", got.Body)
 				}
 				server.wantRuns(1)
@@ -173,7 +173,7 @@ func TestDamagedRecords(t *testing.T) {
 				r := request{key: newKey()}
 				server.send(r).want(200, "{}")
 				got := server.send(r).wantError(500, "InternalServerException")
-				if !strings.Contains(got.Body.String(), "not executed again") {
+				if !strings.Contains(got.Body.String(), "will not be executed again") {
 					t.Errorf("message does not say that the request did not run: %s", got.Body)
 				}
 				server.wantRuns(1)

@@ -180,7 +180,7 @@ const (
 func (k *keyedRequest) respondFromRecord(record *store.Record) (done bool, err error) {
 	same, err := k.isSameRequest(record)
 	if err != nil {
-		return true, k.notReplayableError("a newer release has written it", err)
+		return true, k.notReplayableError("it was written by a newer release", err)
 	}
 	if !same && k.mayDifferOnlyByPosition(record) {
 		return true, k.g.overrideRejection(k.r, k.state.op, k.keyReusedError())
@@ -215,7 +215,7 @@ func (k *keyedRequest) mayDifferOnlyByPosition(record *store.Record) bool {
 func (k *keyedRequest) keyReusedError() error {
 	k.observe(EventMismatch)
 	return withReason("key-reused", Errorf(http.StatusUnprocessableEntity, TypeKeyReused,
-		"%s was used before with another request, or by another principal", k.state.op.KeyHeader))
+		"%s was already used for a different request or by a different principal", k.state.op.KeyHeader))
 }
 
 // inProgressError returns the error to send while an earlier attempt is still running. By default,
@@ -260,14 +260,14 @@ func (k *keyedRequest) handleStoreError(err error) error {
 		return unavailableError("client-disconnected", "The request was not executed", nil)
 	case errors.Is(err, store.ErrFull):
 		k.observe(EventStoreError)
-		return unavailableError("store-full", "The store of idempotency records is full; this attempt was not executed", err)
+		return unavailableError("store-full", "The idempotency store is full; this attempt was not executed", err)
 	}
 	k.observe(EventStoreError)
 	if k.g.cfg.OnStoreError != StoreErrorBypass || k.sawOtherAttempt {
 		return unavailableError("store-unavailable",
-			"The store of idempotency records does not respond; this attempt was not executed", err)
+			"The idempotency store is unavailable; this attempt was not executed", err)
 	}
-	k.log().Warn("store does not respond; the request runs without idempotency", slog.Any("cause", err))
+	k.log().Warn("idempotency store unavailable; running the request without idempotency", slog.Any("cause", err))
 	k.observe(EventBypassed)
 	k.key.Share(nil)
 	k.state.setKey("")
@@ -289,7 +289,7 @@ func (k *keyedRequest) checkStaleKey() (done bool, err error) {
 		return false, nil
 	}
 	k.observe(EventStaleKey)
-	return true, withReason("stale-key", Errorf(http.StatusBadRequest, "", "%s is older than %s, and its record is deleted; use a new key",
+	return true, withReason("stale-key", Errorf(http.StatusBadRequest, "", "%s is older than %s, and its record has expired; check whether the request was applied before sending it with a new key",
 		k.state.op.KeyHeader, FormatDuration(k.key.Claim.Retain)))
 }
 

@@ -24,11 +24,11 @@ func TestReserveFails(t *testing.T) {
 			runs    int64
 			message string
 		}{
-			{errConnection, "", 0, "does not respond"},
+			{errConnection, "", 0, "is unavailable"},
 			{errConnection, runtime.StoreErrorBypass, 1, ""},
 			{store.ErrFull, runtime.StoreErrorFail, 0, "is full"},
 			{store.ErrFull, runtime.StoreErrorBypass, 0, "is full"},
-			{store.ErrClosed, "", 0, "does not respond"},
+			{store.ErrClosed, "", 0, "is unavailable"},
 		} {
 			faulty := &faultyStore{Store: newMemory(t), reserve: failFirst(1, fmt.Errorf("reserve: %w", test.err), false)}
 			server := newServerWithStore(t, faulty, func(w http.ResponseWriter, r *http.Request) error {

@@ -170,7 +170,7 @@ func (k *keyedRequest) settleTransaction(result *attempt, isFromHandler bool) *a
 func (k *keyedRequest) storeRejection(a *attempt) {
 	err := k.key.ReserveAndFinalize(k.r.Context(), func() *store.Outcome { return k.outcomeOf(a) })
 	if err != nil {
-		k.log().Warn("cannot store a refusal after the rollback, so its retry runs again", slog.Any("cause", err))
+		k.log().Warn("storing a rejection after the rollback failed, so a retry will run the handler again", slog.Any("cause", err))
 	}
 }
 

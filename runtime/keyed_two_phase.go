@@ -38,7 +38,7 @@ func (k *keyedRequest) tryTwoPhase() (holder *store.Record, err error) {
 	case reserved.Acquired:
 		return nil, k.runWithReservation(reserved.TakenOver)
 	case reserved.Existing == nil:
-		return nil, k.handleStoreError(errors.New("the store returned neither a reservation nor a record"))
+		return nil, k.handleStoreError(errors.New("the idempotency store returned neither a reservation nor a record"))
 	}
 	return reserved.Existing, nil
 }
@@ -132,7 +132,7 @@ func (k *keyedRequest) endReservation(ctx context.Context, forClient, forRetry *
 
 	isLeaseLost := errors.Is(err, store.ErrLeaseLost)
 	if isLeaseLost {
-		k.log().Warn("lease lost while the handler ran")
+		k.log().Warn("lease lost while the handler was running")
 		k.observe(EventLeaseLost)
 	} else if err != nil { // the write is retried in the background
 		k.observe(EventStoreError)

@@ -71,9 +71,9 @@ type nextStep struct {
 }
 
 var (
-	errMiddlewarePanicked = errors.New("a middleware has panicked")
-	errMiddlewareSilent   = errors.New("a middleware has not passed the response on")
-	errMiddlewareRepeats  = errors.New("a middleware has sent the request to the guard again")
+	errMiddlewarePanicked = errors.New("middleware panicked")
+	errMiddlewareSilent   = errors.New("middleware did not forward the response")
+	errMiddlewareRepeats  = errors.New("middleware sent the request to the guard again")
 )
 
 type pendingResponseKey struct{}

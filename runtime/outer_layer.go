@@ -213,7 +213,7 @@ func (w *outerWriter) Write(p []byte) (int, error) {
 
 func (w *outerWriter) WriteHeader(status int) {
 	if httpmsg.IsSuccess(w.response.status) && status >= http.StatusBadRequest {
-		w.pending.fail(fmt.Errorf("a middleware has written the status %d after a success", status))
+		w.pending.fail(fmt.Errorf("middleware wrote status %d after a successful response", status))
 	}
 	w.start(status)
 	if w.target != toClient {

@@ -54,9 +54,9 @@ func (x *exchange) checkOrigin(ctx context.Context, a *attempt) {
 	}
 
 	if found.MayBeLoginPage {
-		x.fail(ctx, a, unavailableError("catalog-unreadable", "The response may be a login page; this attempt has changed nothing", nil))
+		x.fail(ctx, a, unavailableError("catalog-unreadable", "The response may be a login page; this attempt changed nothing", nil))
 	} else if found.IsTokenUsedUp {
-		x.fail(ctx, a, notExecutedError("token-used-by-read", "The request was not executed; send it again with a new token"))
+		x.fail(ctx, a, notExecutedError("token-used-by-read", "The request was not executed; retry it with a new token"))
 	}
 }
 

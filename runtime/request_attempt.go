@@ -133,7 +133,7 @@ func (a *attempt) failure() error {
 	if a.state.cause != nil || a.succeeded {
 		return a.state.cause
 	}
-	return fmt.Errorf("the handler has responded with %d", a.status)
+	return fmt.Errorf("the handler returned %d", a.status)
 }
 
 // withReason records why the guard chose a success response. If that success has since been turned
@@ -268,7 +268,7 @@ func (x *exchange) replaceWithSuccess(reason string, a, success *attempt) *attem
 // may have rolled back.
 func (x *exchange) unconfirmedSuccess(cause error) *attempt {
 	failed := x.failedAttempt(x.r.Context(), stateUnknownError("failed-after-handler",
-		"The server has failed after the handler; it is unknown whether the request was applied", cause))
+		"The server failed after the handler returned; it is unknown whether the request was applied", cause))
 	failed.markFailedAfterSuccess()
 	return failed
 }

@@ -61,7 +61,7 @@ func (x *exchange) mayBeImplicit200(status int) bool {
 }
 
 func timeoutError() error {
-	return stateUnknownError("timeout", "The request has timed out; it is unknown whether it was applied", nil)
+	return stateUnknownError("timeout", "The request timed out; it is unknown whether it was applied", nil)
 }
 
 // reportsSuccess reports whether the handler explicitly wrote a success response.

@@ -53,7 +53,7 @@ func (s *requestState) SplitNamespace(r *http.Request, n separators.Namespace, s
 	if err != nil {
 		return separators.Split{}, &Error{
 			Status: http.StatusServiceUnavailable, RetryAfter: time.Second, NotApplied: true, Cause: err,
-			Message: "The server cannot load the namespace-separator from its configuration",
+			Message: "The server could not load the namespace-separator from its configuration",
 		}
 	}
 	return split, nil

@@ -154,7 +154,7 @@ func (x *exchange) whenDurable(ctx context.Context, success *attempt) *attempt {
 		limited, cancel := x.detachedContext(reservation.StoreTimeout)
 		defer cancel()
 		if err := x.g.durable.AwaitDurable(limited); err != nil {
-			const message = "The request was applied, but the database has not confirmed it"
+			const message = "The request was applied, but the database has not confirmed that the change is durable"
 			return x.failedAttempt(ctx, stateUnknownError("not-durable", message, err))
 		}
 	}

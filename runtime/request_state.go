@@ -157,7 +157,7 @@ func (s *requestState) findPathValue(name string) pathmatch.Value {
 func (s *requestState) pathValue(name string) (value string, ok bool, err error) {
 	found := s.findPathValue(name)
 	if value, err = url.QueryUnescape(found.Raw); err != nil {
-		return "", true, Errorf(http.StatusBadRequest, "", "Path parameter %s is not validly encoded: %q", name, found.Raw)
+		return "", true, Errorf(http.StatusBadRequest, "", "Path parameter %s has invalid URL encoding: %q", name, found.Raw)
 	}
 	return value, found != pathmatch.Value{}, nil
 }
@@ -168,7 +168,7 @@ func readLimited(r *http.Request, limit int64, allowCoding bool) ([]byte, error)
 	}
 	if coding := httpmsg.ContentCoding(r.Header); coding != "" && !allowCoding {
 		return nil, Errorf(http.StatusUnsupportedMediaType, "",
-			"Request body has the content coding %.100q, and must be sent without one", coding)
+			"Request body has Content-Encoding %.100q, but must be sent unencoded", coding)
 	}
 	if r.ContentLength > limit {
 		return nil, bodyTooLargeError(limit)
@@ -196,7 +196,7 @@ func unreadableBodyError(r *http.Request, err error) error {
 	if status, _ := entry.RouterStatus(err); status != 0 {
 		return routeError(r, err)
 	}
-	return &Error{Status: http.StatusBadRequest, Message: "Request body could not be read to its end", Cause: err}
+	return &Error{Status: http.StatusBadRequest, Message: "Request body could not be read completely", Cause: err}
 }
 
 // readAll is like io.ReadAll, but copies less when the body has the announced length. The buffer

@@ -25,7 +25,7 @@ func (x *exchange) failIfAbandoned(ctx context.Context, a *attempt) *attempt {
 	if !a.succeeded || !x.isAbandoned() {
 		return a
 	}
-	const message = "The request has ended before its commit; this attempt has changed nothing"
+	const message = "The request was canceled or timed out before its commit; this attempt changed nothing"
 	return x.failedAttempt(ctx, unavailableError("abandoned", message, nil))
 }
 
@@ -48,10 +48,10 @@ func transactionError(err error) error {
 	}
 	// A retry would fail for the same reason, such as a deferred constraint.
 	if errors.Is(err, store.ErrRefused) {
-		const message = "The database has refused the change; this attempt has changed nothing"
+		const message = "The database rejected the change; this attempt changed nothing"
 		return withReason("transaction-refused", &Error{Status: http.StatusInternalServerError, Message: message, Cause: err})
 	}
-	return unavailableError("transaction-failed", "The database is busy or unavailable; this attempt has changed nothing", err)
+	return unavailableError("transaction-failed", "The database is busy or unavailable; this attempt changed nothing", err)
 }
 
 var errHandlerFailed = errors.New("the handler failed")
@@ -64,7 +64,7 @@ var errHandlerFailed = errors.New("the handler failed")
 // transaction, so such a handler keeps its response.
 func (x *exchange) rollbackError(ctx context.Context, a *attempt) error {
 	if a.hasFailedAtDeadline() && !x.mayBypassTransaction(ctx) {
-		return fmt.Errorf("%w: a deadline has ended the handler: %w", store.ErrBusy, a.failure())
+		return fmt.Errorf("%w: the handler exceeded a deadline: %w", store.ErrBusy, a.failure())
 	}
 	if a.state.cause == nil || a.isFinal() {
 		return errHandlerFailed
@@ -94,10 +94,10 @@ func (x *exchange) reportUnusedTransaction(ctx context.Context, a *attempt) {
 	if _, isReported := x.g.reportedUnused.LoadOrStore(x.state.op.ID, true); isReported {
 		return
 	}
-	x.log().Error("a mutation has succeeded without using its transaction, so a retry can apply its change twice; " +
+	x.log().Error("a mutation succeeded without using its transaction, so a retry can apply its change twice; " +
 		"pass the request's context to each statement, and run it on bunstore.DB(ctx, db), bunstore.Tx(ctx) or pgxtx.DB(ctx, pool), " +
 		"or for code that holds a pool, on bunstore.Join(pool) or pgxtx.Join(pool); " +
-		"if the operation changes nothing, add it to Config.ReadOnly (logged once for each operation)")
+		"if the operation changes nothing, add it to Config.ReadOnly (logged once per operation)")
 }
 
 // mayBypassTransaction reports whether the handler may have written through its own pool, in which

@@ -26,7 +26,7 @@ func (g *Guard) serveConfig(w http.ResponseWriter, r *http.Request, next http.Ha
 	next.ServeHTTP(a, r)
 	if a.status == http.StatusOK && r.Method == http.MethodGet {
 		if err := g.setLifetime(a, w.Header()); err != nil && !g.cfg.HideLifetime {
-			g.cfg.Logger.Warn("cannot add the lifetime to the response to GET /v1/config, so clients send no keys", slog.Any("cause", err))
+			g.cfg.Logger.Warn("cannot add the key lifetime to the GET /v1/config response, so clients will not send keys", slog.Any("cause", err))
 		}
 	}
 	clear(w.Header())

@@ -183,7 +183,7 @@ func encodeError(r *http.Request, op *Operation, e *Error) (mediaType string, te
 		if err == nil {
 			return cmp.Or(e.MediaType, format.mediaType, "application/json"), op.filter(e.Status, text)
 		}
-		log.ErrorContext(r.Context(), "cannot encode the body of an error", slog.Any("cause", err))
+		log.ErrorContext(r.Context(), "cannot encode an error response body", slog.Any("cause", err))
 	}
 	return "application/json", errorBody(op, e)
 }

@@ -188,7 +188,7 @@ func (g *Guard) overrideRejection(r *http.Request, op *Operation, rejection erro
 	cause := rejection
 	if mayBeApplied, err := g.mayBeApplied(r, op, key); err != nil {
 		// Without the record, an earlier attempt can't be ruled out. Log both errors.
-		cause = fmt.Errorf("%w; and the record of the key cannot be read: %w", rejection, err)
+		cause = fmt.Errorf("%w; loading the key's record also failed: %w", rejection, err)
 	} else if !mayBeApplied {
 		return rejection
 	}

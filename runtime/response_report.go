@@ -108,7 +108,7 @@ func (x *exchange) report(reason string, status int, e *Error, level slog.Level)
 // logTakeover logs that this request took over the key of an attempt that left no outcome.
 func (k *keyedRequest) logTakeover() {
 	k.log().InfoContext(k.r.Context(), "key taken over from a lost attempt",
-		slog.String("message", "The earlier attempt has failed or crashed, and has stored no outcome"))
+		slog.String("message", "The earlier attempt failed or crashed without storing an outcome"))
 }
 
 // observe reports an event to the Observer. Only the first terminal event is reported, so the

@@ -293,7 +293,7 @@ func TestUncheckedConflictIsNotSent(t *testing.T) {
 		o.http = runtime.Protect(catalog, o.guard)
 		commit := request{path: tablePath, key: newKey(), body: appendRows}
 		o.wantReport(commit, 500, "conflict-unchecked", runtime.EventUnknown)
-		if log := o.lines.String(); !strings.Contains(log, "the handler has responded with 409") {
+		if log := o.lines.String(); !strings.Contains(log, "the handler returned 409") {
 			t.Errorf("the log lacks the handler's status:\n%s", log)
 		}
 		catalog.readStatus = 200

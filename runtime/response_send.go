@@ -41,7 +41,7 @@ func (x *exchange) writeResponse(a *attempt) error {
 	if a.encode != nil {
 		body, err := a.encode()
 		if err != nil {
-			return stateUnknownError("response-lost", "The request was applied, but its response cannot be encoded", err)
+			return stateUnknownError("response-lost", "The request was applied, but its response could not be encoded", err)
 		}
 		parts = append(parts, body...)
 	}

@@ -108,7 +108,7 @@ func (r *Request) Content(required bool, mediaTypes ...string) Content {
 
 	if c.declared == "" {
 		unsupported := runtime.Errorf(http.StatusUnsupportedMediaType, "",
-			"Request body must have the Content-Type %s, not %q", strings.Join(mediaTypes, " or "), c.mediaType)
+			"Request body must have Content-Type %s, not %q", strings.Join(mediaTypes, " or "), c.mediaType)
 		unsupported.Cause = entry.ErrMediaType
 		r.fail(unsupported)
 	}

@@ -57,7 +57,7 @@ func checkContract(contract iceberg.Contract, body []byte) error {
 func checkLevels(pointer string, text json.RawMessage) error {
 	var levels []string
 	if json.Unmarshal(text, &levels) == nil && slices.Contains(levels, "") {
-		return badRequest(nil, "Field %s must have no empty level", pointer)
+		return badRequest(nil, "Field %s must not contain an empty level", pointer)
 	}
 	return nil
 }

@@ -56,9 +56,9 @@ func TestDecodeJSON(t *testing.T) {
 		`{} {}`:                   "Request body is not valid JSON",
 		`{"name":NaN}`:            "Request body is not valid JSON",
 		"{\"name\":\"\xc3\x28\"}": "Request body is not valid UTF-8",
-		`{"name":"\ud800"}`:       "half a surrogate pair",
-		`{"name":"\udc00\ud800"}`: "half a surrogate pair",
-		`{"\uD83Ex":1}`:           "half a surrogate pair",
+		`{"name":"\ud800"}`:       "unpaired surrogate",
+		`{"name":"\udc00\ud800"}`: "unpaired surrogate",
+		`{"\uD83Ex":1}`:           "unpaired surrogate",
 		`{"name":1}`:              "Field /name must be a string, not an integer",
 		`{"count":3000000000}`:    "Field /count is out of range",
 		`{"inner":{"tags":{}}}`:   "Field /inner/tags must be an array, not an object",
@@ -101,8 +101,8 @@ func TestDecodeForm(t *testing.T) {
 		t.Errorf("(-want +got)\n%s", diff)
 	}
 	for body, message := range map[string]string{
-		"a=%zz":          "Request body is not a valid form in UTF-8",
-		"name=%ff":       "Request body is not a valid form in UTF-8",
+		"a=%zz":          "Request body is not valid UTF-8 form data",
+		"name=%ff":       "Request body is not valid UTF-8 form data",
 		"count=1":        "Field /name is required",
 		"name=n&count=x": "Field /count must be an integer, not a string",
 		"name=n&name=m":  "Field /name must be a string, not an array",

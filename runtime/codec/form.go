@@ -21,7 +21,7 @@ const maxFormUnions = 4
 func decodeForm(body []byte, shape *linkedShape, dest reflect.Value) error {
 	form, err := url.ParseQuery(string(body))
 	if text, _ := url.QueryUnescape(string(body)); err != nil || !utf8.ValidString(text) {
-		return badRequest(err, "Request body is not a valid form in UTF-8")
+		return badRequest(err, "Request body is not valid UTF-8 form data")
 	}
 	shape = shape.notNull()
 	if values, ok := dest.Addr().Interface().(*url.Values); ok {

@@ -90,7 +90,7 @@ func chooseTag(tag, own string, values []string) (string, error) {
 	case own == "" || len(values) == 1:
 		return values[0], nil
 	}
-	return "", fmt.Errorf("%s is %q, but the variant needs one of %q", tag, shorten(own), values)
+	return "", fmt.Errorf("%s is %q, but the variant requires one of %q", tag, shorten(own), values)
 }
 
 // withTag sets the discriminator in a JSON object.

@@ -83,10 +83,10 @@ func TestReadParametersRefuses(t *testing.T) {
 		"/a/1/n?ratio=x":                 `Query parameter ratio must be a number, not \"x\"`,
 		"/a/1/n?exact=+5":                `Query parameter exact must be a number, not \" 5\"`,
 		"/a/1/n?each=1&each=":            `Query parameter each must be an integer, not \"\"`,
-		"/a/1/n?text=a&text=":            `Query parameter text is given 2 times`,
-		"/a/1/n?filter=%7B":              `Query parameter filter is not valid JSON, or does not fit its schema`,
-		"/a/1/n?text=%zz":                `The query is not validly encoded`,
-		"/a/1/n?text;size":               `The query is not validly encoded`,
+		"/a/1/n?text=a&text=":            `Query parameter text is specified 2 times`,
+		"/a/1/n?filter=%7B":              `Query parameter filter is not valid JSON, or does not match its schema`,
+		"/a/1/n?text=%zz":                `The query string is malformed`,
+		"/a/1/n?text;size":               `The query string is malformed`,
 		"/a/1/n?size=" + digits + digits: `must be an integer, not \"` + digits + `...\"`,
 	} {
 		_, response := call[allInput](t, httptest.NewRequest(http.MethodGet, target, nil))

@@ -110,7 +110,7 @@ func withSeparatorSource(source *separators.Source, handler runtime.Handler) run
 	}
 }
 
-var errNeedsInput = runtime.Errorf(http.StatusBadRequest, "", "The function for the configuration has panicked without a client's input")
+var errNeedsInput = runtime.Errorf(http.StatusBadRequest, "", "The GET /v1/config function panicked when called without client input")
 
 // loadConfig calls the application's GET /v1/config function and returns its result as JSON.
 func loadConfig[Input, Config any](

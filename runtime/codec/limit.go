@@ -46,7 +46,7 @@ func (l Limit) compile() limitCheck {
 	case "format":
 		return formatCheck(l.Value)
 	case "uniqueItems":
-		return newCheck(JSONArray, "must not have equal elements", hasUniqueElements)
+		return newCheck(JSONArray, "must not contain duplicate elements", hasUniqueElements)
 	case "minLength", "maxLength":
 		return l.sizeCheck(JSONString, "character")
 	case "minItems", "maxItems":
@@ -68,7 +68,7 @@ func (l Limit) compile() limitCheck {
 			return ok && number.Quo(number, divisor).IsInt()
 		})
 	}
-	panic(fmt.Sprintf("codec: the limit %q is unknown", l.Keyword))
+	panic(fmt.Sprintf("codec: unknown limit %q", l.Keyword))
 }
 
 // newCheck returns a check that applies to values of the given types.
@@ -84,7 +84,7 @@ func newCheck(types JSONType, problem string, isValid func(limitedValue) bool) l
 func (l Limit) number() *big.Rat {
 	number, ok := new(big.Rat).SetString(l.Value)
 	if !ok {
-		panic(fmt.Sprintf("codec: the limit %s is %q, which is not a number", l.Keyword, l.Value))
+		panic(fmt.Sprintf("codec: limit %s has non-numeric value %q", l.Keyword, l.Value))
 	}
 	return number
 }

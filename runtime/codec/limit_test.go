@@ -17,7 +17,7 @@ func TestLimits(t *testing.T) {
 		{"multipleOf", "0.01", `19.99 0 1e3`, `0.001 1e999999999`, "must be a multiple of 0.01"},
 		{"enum", `[1,"ü",{"a":[2]}]`, `1.0 "\u00fc" {"a":[2]}`, `"1" {} true`, `must be one of 1, "ü", {"a":[2]}`},
 		{"maxLength", "1", `"\ud83e\uddca" 100`, `"ab"`, "must have at most 1 character"},
-		{"uniqueItems", "", `[] [1,"1"]`, `[1,1.0] [{"a":1,"b":2},{"b":2,"a":1}]`, "must not have equal elements"},
+		{"uniqueItems", "", `[] [1,"1"]`, `[1,1.0] [{"a":1,"b":2},{"b":2,"a":1}]`, "must not contain duplicate elements"},
 		{"format", "int32", `2147483647`, `2147483648`, "is out of range"},
 		{"format", "date", `"2024-02-29"`, `"2023-02-29" "2024-2-1"`, "must have the format date"},
 		{"format", "date-time", `"2016-12-31t23:59:60z"`, `"2024-01-01T1:00:00Z" "2024-01-01T10:00:00"`, "format date-time"},

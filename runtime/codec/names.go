@@ -201,7 +201,7 @@ func checkJoinedLevels(r *jsonread.Reader, shapes []*linkedShape) *shapeError {
 		return nil
 	})
 	if hasSeparator {
-		return &shapeError{problem: "must have no level with the byte 0x1F"}
+		return &shapeError{problem: "must not have a level that contains the byte 0x1F"}
 	}
 	return problem
 }

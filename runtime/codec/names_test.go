@@ -59,7 +59,7 @@ func TestJoinedLevelsInExtension(t *testing.T) {
 		if field == "" && w.Code != http.StatusNoContent {
 			t.Errorf("%s: got %d %s, want a success", body, w.Code, w.Body)
 		}
-		if field != "" && !strings.Contains(w.Body.String(), "Field "+field+" must have no level with the byte 0x1F") {
+		if field != "" && !strings.Contains(w.Body.String(), "Field "+field+" must not have a level that contains the byte 0x1F") {
 			t.Errorf("%s: got %d %s, want a refusal of %s", body, w.Code, w.Body, field)
 		}
 	}

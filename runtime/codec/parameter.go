@@ -165,7 +165,7 @@ func (p *Parameter) query() url.Values {
 	}
 	query, err := url.ParseQuery(p.rawQuery())
 	if err != nil {
-		p.request.fail(badRequest(err, "The query is not validly encoded"))
+		p.request.fail(badRequest(err, "The query string is malformed"))
 	}
 	if !p.reserved {
 		p.request.query = query

@@ -92,10 +92,10 @@ func (p *Parameter) set(dest reflect.Value, texts []string, isList bool) error {
 			}
 		}
 	case len(texts) > 1:
-		return badRequest(nil, "%s is given %d times", p.label(), len(texts))
+		return badRequest(nil, "%s is specified %d times", p.label(), len(texts))
 	case p.isJSON:
 		if err := decode([]byte(texts[0]), p.shape, dest); err != nil {
-			return badRequest(nil, "%s is not valid JSON, or does not fit its schema: %s", p.label(), err)
+			return badRequest(nil, "%s is not valid JSON, or does not match its schema: %s", p.label(), err)
 		}
 		return nil
 	default:

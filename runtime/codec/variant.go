@@ -13,7 +13,7 @@ import (
 )
 
 // ErrOtherVariant is returned by a union's As methods if it holds a different variant.
-var ErrOtherVariant = errors.New("the union has another variant")
+var ErrOtherVariant = errors.New("the union holds a different variant")
 
 // Variant describes how to tell one of a union's variants from the others.
 type Variant struct {

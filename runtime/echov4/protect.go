@@ -116,8 +116,8 @@ func wrapEcho(e *echo.Echo, pass *entry.SecondPass, outer http.Handler) {
 		}
 	})
 	if !isFirst {
-		pass.Log.Warn("echov4: in this version of Echo, the guard cannot see the refusals of middlewares that e.Pre has already added, " +
-			"and these middlewares run twice; if there are any, call e.Pre after Protect or Register")
+		pass.Log.Warn("echov4: in this version of Echo, the guard cannot see rejections by middleware already added with e.Pre, " +
+			"and that middleware runs twice; if you have any, call e.Pre after Protect or Register")
 	}
 }
 

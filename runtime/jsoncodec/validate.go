@@ -26,7 +26,7 @@ func Validate(text []byte) error {
 		}
 		return fmt.Errorf("not valid JSON: %w", err)
 	}
-	return errors.New(`not valid JSON: it has half a surrogate pair, such as \ud800 alone`)
+	return errors.New(`not valid JSON: it contains an unpaired surrogate, such as \ud800`)
 }
 
 // Unquote decodes a valid JSON string. The argument must include the quotes.

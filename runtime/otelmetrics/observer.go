@@ -59,11 +59,11 @@ func New(metrics metric.MeterProvider, traces trace.TracerProvider) (*Observer, 
 	buckets := metric.WithExplicitBucketBoundaries(
 		.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60)
 	events, err1 := meter.Int64Counter("onceberg.idempotency.events",
-		metric.WithDescription("Events of requests with an idempotency key."))
+		metric.WithDescription("Events for requests with an idempotency key."))
 	duration, err2 := meter.Float64Histogram("onceberg.idempotency.duration", metric.WithUnit("s"), buckets,
 		metric.WithDescription("Time from the arrival of a request with an idempotency key to its outcome."))
 	storeDuration, err3 := meter.Float64Histogram("onceberg.store.call.duration", metric.WithUnit("s"), buckets,
-		metric.WithDescription("Duration of calls of the idempotency store."))
+		metric.WithDescription("Duration of idempotency store calls."))
 	if err := errors.Join(err1, err2, err3); err != nil {
 		return nil, fmt.Errorf("creating metrics: %w", err)
 	}
@@ -99,7 +99,7 @@ func (o *Observer) Watch(guard *runtime.Guard) error {
 	_, err1 := o.meter.Int64ObservableGauge("onceberg.idempotency.in_flight", metric.WithInt64Callback(gauge(guard.InFlight)),
 		metric.WithDescription("Requests with an idempotency key that are being served, including waiting requests."))
 	_, err2 := o.meter.Int64ObservableGauge("onceberg.idempotency.waiting", metric.WithInt64Callback(gauge(guard.Waiting)),
-		metric.WithDescription("Requests that wait for a concurrent request with the same idempotency key."))
+		metric.WithDescription("Requests waiting for a concurrent request with the same idempotency key."))
 	if err := errors.Join(err1, err2); err != nil {
 		return fmt.Errorf("creating gauges: %w", err)
 	}
@@ -128,7 +128,7 @@ func (o *Observer) ObserveStore(ctx context.Context, call runtime.StoreCall, ela
 	o.storeDuration.Record(ctx, elapsed.Seconds(), metric.WithAttributes(method, outcome))
 	span := o.startSpan(ctx, "idempotency store "+string(call), elapsed, method, outcome)
 	if result == "failed" {
-		span.SetStatus(codes.Error, "the store failed") // the error itself may contain host names
+		span.SetStatus(codes.Error, "the idempotency store call failed") // the error itself may contain host names
 	}
 	span.End()
 }

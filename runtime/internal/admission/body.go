@@ -66,7 +66,7 @@ func (b *Body) Read(p []byte) (int, error) {
 // Close implements io.Closer.
 func (*Body) Close() error { return nil }
 
-var errBodyWithheld = errors.New("the guard checks the caller before it passes on a large body, and then sends this request again")
+var errBodyWithheld = errors.New("the guard is withholding this large body until it has verified the caller, and will then rerun the request")
 
 type failingReader struct{ err error }
 

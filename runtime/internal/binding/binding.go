@@ -84,7 +84,7 @@ func (r *Request) Matches(own, stored store.Binding) (bool, error) {
 	case version == hashVersionWithFields && hasFields:
 		return false, nil
 	}
-	return false, fmt.Errorf("unknown version %q of the request hash", version)
+	return false, fmt.Errorf("unknown request hash version %q", version)
 }
 
 // versionOf returns a binding's hash version and, for a multipart form, its second hash.

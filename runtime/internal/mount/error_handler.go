@@ -23,8 +23,8 @@ func (o *operationCall[C]) Choose(r *http.Request, err error) entry.Choice {
 	return recorded.choice()
 }
 
-var errProbe = errors.New("onceberg checks which status the HTTPErrorHandler gives to an unknown error; " +
-	"no request has failed with this error")
+var errProbe = errors.New("onceberg is probing which status the HTTPErrorHandler returns for an unknown error; " +
+	"no request failed with this error")
 
 // DefaultStatus implements entry.ErrorHandler. It caches the result, because the error handler may
 // log every call.

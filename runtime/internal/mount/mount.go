@@ -106,7 +106,7 @@ func Add[C Context](router Router[C], routes []codec.Route, wrappers map[*runtim
 	lacksFunction := map[*runtime.Operation]bool{}
 	for op := range wrappers {
 		if !slices.ContainsFunc(routes, func(route codec.Route) bool { return route.Operation == op }) {
-			panic(fmt.Sprintf("Mount has middlewares for the operation %s, which is not among its routes", op.ID))
+			panic(fmt.Sprintf("Mount was given middleware for operation %s, which is not one of its routes", op.ID))
 		}
 		hasWrappedGET = hasWrappedGET || op.Method == http.MethodGet
 	}
@@ -148,8 +148,8 @@ func (a *API[C]) addRoutes(routes []codec.Route, lacksFunction map[*runtime.Oper
 		isAlias := i >= len(declared)
 		if i > 0 && (lacksFunction[op] || isAlias) && existing[withoutNames(Route{a.host, op.Method, a.base + path})] {
 			if op.Idempotent {
-				a.logger().Warn("your own route serves an operation that accepts keys, so it needs Protect; "+
-					"otherwise its retry runs again", "operation", op.ID)
+				a.logger().Warn("one of your routes serves an operation that accepts idempotency keys, so it needs Protect; "+
+					"otherwise a retry runs it again", "operation", op.ID)
 			}
 			continue
 		}
@@ -169,14 +169,14 @@ func (a *API[C]) addRoutes(routes []codec.Route, lacksFunction map[*runtime.Oper
 // RefuseConflicts panics if the API replaced one of the application's routes.
 func (a *API[C]) RefuseConflicts() {
 	if len(a.conflicts) > 0 {
-		panic("Mount would replace your routes " + strings.Join(a.conflicts, ", ") + "; remove them, or choose a group with another path")
+		panic("Mount would replace your routes " + strings.Join(a.conflicts, ", ") + "; remove them, or choose a group with a different path")
 	}
 }
 
 // LogConflicts logs a warning if the API replaced one of the application's routes.
 func (a *API[C]) LogConflicts() {
 	if len(a.conflicts) > 0 {
-		a.logger().Warn("the generated API has replaced routes of your own", "routes", strings.Join(a.conflicts, ", "))
+		a.logger().Warn("the generated API replaced some of your routes", "routes", strings.Join(a.conflicts, ", "))
 	}
 }
 

@@ -109,7 +109,7 @@ func Body(o *store.Outcome) ([]byte, error) {
 		}
 		return body, nil
 	case store.KindOmitted:
-		return nil, errors.New("the response was too large to be stored")
+		return nil, errors.New("the response was too large to store")
 	}
 	return nil, errors.New("its kind is unknown")
 }

@@ -155,7 +155,7 @@ func (r *Recovery) parseCommit() *commitcheck.Request {
 	return request
 }
 
-var errNotLoaded = errors.New("the table cannot be read")
+var errNotLoaded = errors.New("the table could not be loaded")
 
 // findCommit looks for a commit in its tables. The state is unknown if a table cannot be read.
 func (r *Recovery) findCommit(request *commitcheck.Request) commitState {

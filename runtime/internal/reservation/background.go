@@ -25,7 +25,7 @@ func (k *Key) retryWriteInBackground(e ending, cause error) {
 		finish = func(outcome *store.Outcome) { k.keys.calls.finish(k.id, call, outcome) }
 	}
 	log := k.log.Logger()
-	log.Error("outcome not stored yet; trying again", slog.Any("cause", cause))
+	log.Error("outcome not stored yet; retrying", slog.Any("cause", cause))
 	k.keys.retryInBackground(0, limit, func(ctx context.Context) bool {
 		err := k.write(ctx, e)
 		switch {

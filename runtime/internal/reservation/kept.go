@@ -45,6 +45,6 @@ func (r *Kept) Release() {
 	ctx, cancel := detach(r.ctx)
 	defer cancel()
 	if err := r.owner.write(ctx, ending{isRelease: true}); err != nil {
-		r.owner.log.Logger().Warn("cannot release a key, so its retry waits until the lease ends", "cause", err)
+		r.owner.log.Logger().Warn("releasing a key failed, so retries must wait until its lease expires", "cause", err)
 	}
 }

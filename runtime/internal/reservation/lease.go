@@ -45,7 +45,7 @@ func (k *Key) renewUntilDone(ctx context.Context, key string, token store.Token,
 		cancel()
 		lost = errors.Is(failure, store.ErrLeaseLost)
 		if failure != nil && ctx.Err() == nil {
-			k.log.Logger().Warn("lease not renewed", slog.Any("cause", failure))
+			k.log.Logger().Warn("lease renewal failed", slog.Any("cause", failure))
 		}
 	}
 	return lost

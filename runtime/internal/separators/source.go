@@ -51,7 +51,7 @@ type Source struct {
 // "_" or "-" is too common in names to be a separator.
 var ordinaryName = regexp.MustCompile(`^[_-]?([\pL\pN]+[_-]?)*$`)
 
-var errNoConfig = errors.New("GET /v1/config has not succeeded")
+var errNoConfig = errors.New("no successful response from GET /v1/config")
 
 // ErrAmbiguous means that the server's handlers may split a namespace differently.
 var ErrAmbiguous = errors.New("a level contains the namespace-separator")

@@ -106,10 +106,10 @@ func (s *Sender) isSpuriousAuthFailure(found Response, mark *entry.Subrequest) b
 // WarnOfCost logs, once, that the guard's subrequests consume callers' tokens or quota.
 func (s *Sender) WarnOfCost() {
 	if !s.Server.hasWarnedOfCost.Swap(true) {
-		s.Server.Logger.Warn("the guard's reads pass your rate limit or authentication, and use up the quota or the token of a client; " +
-			"move the guard behind them: call echov4.Protect(e, guard) after e.Use, or put " +
+		s.Server.Logger.Warn("the guard's subrequests pass through your rate limiter or authentication and consume clients' quotas or tokens; " +
+			"move the guard after that middleware: call echov4.Protect(e, guard) after e.Use, or put " +
 			"runtime.Middleware(guard, runtime.IcebergOperations())(router) directly around the router; " +
-			"a middleware can also recognise the reads with runtime.IsGuardRequest (logged once)")
+			"middleware can also identify subrequests with runtime.IsGuardRequest (logged once)")
 	}
 }
 

@@ -49,9 +49,9 @@ func (r Response) ShowsRights() bool {
 // Failure describes an unsuccessful subrequest for the log.
 func (r Response) Failure() error {
 	if r.Status == 0 || r.isBlocked {
-		return errors.New("the guard's read has got no response")
+		return errors.New("the guard's subrequest got no response")
 	}
-	return fmt.Errorf("the guard's read has got the status %d", r.Status)
+	return fmt.Errorf("the guard's subrequest returned %d", r.Status)
 }
 
 // RefusesCaller reports whether the response asks for a login.

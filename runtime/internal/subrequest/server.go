@@ -59,8 +59,8 @@ func (s *Server) EndsHere(r *http.Request) bool {
 func (s *Server) noteBlocked() {
 	now := time.Now()
 	if s.lastBlocked.Swap(&now) == nil {
-		s.Logger.Warn("a read of the guard is slow or waits for its own request, so that request passes your middlewares again; " +
-			"if a middleware before the guard holds a transaction or a lock, move it behind the guard (logged once)")
+		s.Logger.Warn("a subrequest is slow or blocked by its parent request, so that request will pass through your middleware again; " +
+			"if middleware before the guard holds a transaction or a lock, move it after the guard (logged once)")
 	}
 }
 

@@ -146,7 +146,7 @@ func AfterCommit(f CommitFacts) Verdict {
 
 	// This client deletes its files immediately after a 502, but retries first after a 500.
 	case f.Status == http.StatusBadGateway && f.DeletesAfterAnyError:
-		return Verdict{Action: StateUnknown, Reason: "bad-gateway", Message: "The commit has failed; it is unknown whether it was applied"}
+		return Verdict{Action: StateUnknown, Reason: "bad-gateway", Message: "The commit ended with an error; it is unknown whether it was applied"}
 
 	// A 5xx or an empty 200 doesn't claim that the commit failed.
 	case !is3xx4xxOr501(f.Status):
@@ -168,14 +168,14 @@ func AfterCommit(f CommitFacts) Verdict {
 	case s.Presence == Undone, s.Presence == InPart:
 		return Verdict{
 			Action: StateUnknown, Reason: "commit-not-in-effect",
-			Message: "This commit was applied before, but not all of its updates are in effect",
+			Message: "This commit was already applied, but not all of its updates are in effect",
 		}
 
 	// This run may have changed some tables before the conflict, and the reads don't rule that out.
 	case isConflict && s.TableByTable && s.mayMissCommit():
 		return Verdict{
 			Action: StateUnknown, Reason: "transaction-unchecked",
-			Message: "The transaction is refused, but some of its tables may have been changed",
+			Message: "The transaction was rejected, but some of its tables may have been changed",
 		}
 
 	// A handler that retries its own write after a lost response conflicts with itself, which only
@@ -249,8 +249,8 @@ func rejectsCaller(status int) bool {
 }
 
 const (
-	messageUnchecked    = "The commit is refused, but the table cannot be read to find out whether it was applied before"
-	messageMayBeApplied = "The commit is refused, but it may have been applied before"
+	messageUnchecked    = "The commit was rejected, but the table could not be loaded to check whether it was already applied"
+	messageMayBeApplied = "The commit was rejected, but it may have been applied before"
 )
 
 // mayBeHidden reports whether expired snapshots may hide the commit, because neither the handler

@@ -157,7 +157,7 @@ func AfterLoss(f LossFacts) Verdict {
 	case f.Read == ReadFailed:
 		return Verdict{
 			Action: TryLater, Reason: "catalog-unreadable",
-			Message: "An earlier attempt of this request was lost, and the catalog cannot be read",
+			Message: "An earlier attempt of this request was lost, and the catalog could not be read to check whether it was applied",
 		}
 
 	// From here on, the lost attempt may have been applied.
@@ -202,7 +202,7 @@ func AfterLoss(f LossFacts) Verdict {
 	return Verdict{Action: StateUnknown, Reason: "unsafe-to-repeat", Message: messageNoRerun}
 }
 
-const messageNoRerun = "An earlier attempt of this request was lost and may have been applied; the request is not executed again"
+const messageNoRerun = "An earlier attempt of this request was lost and may have been applied, so the request was not executed again"
 
 // RerunFacts describes an attempt's response when another attempt with the same key may have been
 // applied.

@@ -116,7 +116,7 @@ func OnReplay(f ReplayFacts) Verdict {
 	case f.Read == ReadFailed:
 		return Verdict{
 			Action: TryLater, Reason: "replay-unchecked",
-			Message: "This request was executed before, but a read that its replay needs has failed",
+			Message: "This request was already executed, but a subrequest needed to replay its response failed",
 		}
 
 	// A key belongs to its principal. Copying the key must not grant access.
@@ -137,7 +137,7 @@ func OnReplay(f ReplayFacts) Verdict {
 	case f.IsInconclusive:
 		return Verdict{
 			Action: StateUnknown, Reason: "right-unknown",
-			Message: "This request was executed before, but the read that checks the right to its replay has no result",
+			Message: "This request was already executed, but the subrequest that checks permission to replay its response was inconclusive",
 		}
 
 	// Catalogs delete an object's grants along with the object, and then forbid loading it. Without
@@ -165,7 +165,7 @@ func OnReplay(f ReplayFacts) Verdict {
 	case isTokenUnchecked && f.HasData && f.Caller == FirstCaller:
 		return Verdict{
 			Action: StateUnknown, Reason: "caller-unchecked",
-			Message: "This request was executed before; its replay needs a server that calls WithPrincipal or implements listNamespaces",
+			Message: "This request was already executed; to replay its response, the server must call WithPrincipal or implement listNamespaces",
 		}
 
 	// The caller sent the first request, and the server hasn't rejected it since.
@@ -209,12 +209,12 @@ func (f ReplayFacts) replay(reason string) Verdict {
 	case f.IsIncomplete && f.HadSecrets:
 		return Verdict{
 			Action: NotReplayable, Reason: "no-new-credentials",
-			Message: "the catalog returns no new credentials for the same object",
+			Message: "the catalog did not return new credentials for the same object",
 		}
 
 	// The request must not run again, even though its response is lost.
 	case f.IsOmitted:
-		return Verdict{Action: NotReplayable, Reason: "body-not-stored", Message: "the response was too large to be stored, or had secrets"}
+		return Verdict{Action: NotReplayable, Reason: "body-not-stored", Message: "the response was too large to store or contained secrets"}
 	}
 	return Verdict{Action: Replay, Reason: reason}
 }
@@ -228,13 +228,13 @@ func (f ReplayFacts) withhold() Verdict {
 
 	// The key alone must not grant access.
 	case f.Caller == NoCredentials:
-		return f.reject(http.StatusUnauthorized, "no-credentials", "A retry needs the credentials of the first request")
+		return f.reject(http.StatusUnauthorized, "no-credentials", "A retry must include the credentials of the original request")
 	}
 
 	// This may be the first caller with a refreshed token, so don't imply that the request failed.
 	return Verdict{
 		Action: StateUnknown, Reason: "other-credentials",
-		Message: "This request was executed before with other credentials; its response is not replayed",
+		Message: "This request was already executed with different credentials, so its response was not replayed",
 	}
 }
 

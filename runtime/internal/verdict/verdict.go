@@ -96,10 +96,10 @@ const (
 
 // These messages are also used in responses that the guard sends without consulting this package.
 const (
-	MessageNoResponse = "The handler has sent no response; it is unknown whether the request was applied"
+	MessageNoResponse = "The handler sent no response; it is unknown whether the request was applied"
 	MessageThrottled  = "Too many requests; an earlier attempt of this request may have been applied"
 	// MessageRefusedRetry is a prefix for the rejection's own message.
-	MessageRefusedRetry = "This request is refused, but an earlier attempt may have been applied: "
+	MessageRefusedRetry = "This request was rejected, but an earlier attempt may have been applied: "
 )
 
 func is2xx(status int) bool { return status >= 200 && status <= 299 }
