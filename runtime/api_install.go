@@ -30,9 +30,9 @@ import (
 // # Routes without Middleware
 //
 // If neither Middleware nor a generated handler covers an operation, Protect guards it directly,
-// ahead of your authentication. Replays then bypass your middleware, and the guard's reads count
-// against your rate limits. Protect panics where this would be unsafe: when Config.Authorize is
-// set, and for operations from non-Iceberg specs, whose keys depend on the principal.
+// ahead of your authentication. Replays then bypass your middleware, and the guard's subrequests
+// count against your rate limits. Protect panics where this would be unsafe: when Config.Authorize
+// is set, and for operations from non-Iceberg specs, whose keys depend on the principal.
 //
 // Once a server uses Middleware, Protect expects it on every route that serves the operations. If a
 // keyed request succeeds without it, the guard logs an error naming the route. Unless
@@ -43,9 +43,9 @@ import (
 // handler may first run with a body whose Read fails, so it must read the body before changing
 // anything.
 //
-// The read that the guard issues before a drop can also consume the client's quota or one-time
-// token. In that case the guard logs a warning and skips this read for five minutes. If a drop or
-// rename fails during that time, its retry may get "commit state unknown".
+// The subrequest that the guard sends before a drop can also consume the client's quota or one-time
+// token. In that case the guard logs a warning and skips this subrequest for five minutes. If a
+// drop or rename fails during that time, its retry may get "commit state unknown".
 func Protect(server http.Handler, g *Guard, operations ...*Operation) http.Handler {
 	if g == nil {
 		return server
@@ -88,15 +88,16 @@ func Protect(server http.Handler, g *Guard, operations ...*Operation) http.Handl
 // for /{a}/{b} or /base/x. If you have such paths, remove the base path first with
 // http.StripPrefix.
 //
-// The guard issues its own reads, such as loadTable, using the caller's headers and context. It
-// uses them to check whether a failed request was applied and whether the caller may see a replay,
-// and to obtain fresh credentials for a replay. If next is a net/http, chi, gorilla/mux, Gin or
-// Echo router, these reads go straight to next. Any other handler might serve only one route, so
-// the reads go through the whole server instead.
+// The guard sends its own reads (subrequests), such as loadTable, using the caller's headers and
+// context. It uses them to check whether a failed request was applied and whether the caller may
+// see a replay, and to obtain fresh credentials for a replay. If next is a net/http, chi,
+// gorilla/mux, Gin or Echo router, subrequests go straight to next. Any other handler might serve
+// only one route, so they go through the whole server instead.
 //
-// Some reads, such as those after a handler failure, also pass through the middleware in front of
-// the guard, which can identify them with IsGuardRequest. If a read blocks there for two seconds,
-// the guard logs one warning and sends the caller's request through that middleware a second time.
+// Some subrequests, such as those after a handler failure, also pass through the middleware in
+// front of the guard, which can identify them with IsGuardRequest. If one blocks there for two
+// seconds, the guard logs one warning and sends the caller's request through that middleware a
+// second time.
 //
 // Like http.ServeMux.Handle, Middleware panics if misconfigured; see Guard.CheckOperations.
 func Middleware(g *Guard, operations []*Operation) func(next http.Handler) http.Handler {

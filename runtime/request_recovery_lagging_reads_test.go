@@ -137,7 +137,8 @@ func TestPurgeAfterFailedRead(t *testing.T) {
 	}
 }
 
-// The read right after the attempt shows that the table is gone. So an older table of that name is another table.
+// The subrequest right after the attempt shows that the table is gone. So an older table of that
+// name is another table.
 func TestDropSparesTableThatGotTheName(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

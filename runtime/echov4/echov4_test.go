@@ -14,7 +14,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/codec"
 )
 
-// Errors of middlewares have Iceberg's form too.
+// Middleware errors use Iceberg's format too.
 func TestHandleError(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {

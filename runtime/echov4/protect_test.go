@@ -7,7 +7,7 @@ import (
 	"github.com/labstack/echo/v4"
 )
 
-// A later version of Echo may rename the list of its middlewares, or change its type.
+// A later version of Echo may rename its middleware list, or change its type.
 func TestUnknownListOfMiddlewaresCausesNoPanic(t *testing.T) {
 	other := reflect.ValueOf(&struct{ premiddleware []string }{[]string{"a", "b"}}).Elem()
 	if moveLastToFront(other.FieldByName("premiddleware")) || moveLastToFront(other.FieldByName("missing")) {

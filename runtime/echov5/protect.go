@@ -19,8 +19,8 @@ import (
 //	echov5.Protect(e, guard)
 //
 // The guard and Config.Authorize run after the middleware already registered on e, and the guard's
-// own reads bypass that middleware. Protect covers all routes, including those added later. If you
-// authenticate on a group, see Middleware.
+// subrequests bypass that middleware. Protect covers all routes, including those added later. If
+// you authenticate on a group, see Middleware.
 func Protect(e *echo.Echo, guard *runtime.Guard, operations ...*runtime.Operation) {
 	if guard == nil {
 		return

@@ -171,7 +171,8 @@ func AfterCommit(f CommitFacts) Verdict {
 			Message: "This commit was already applied, but not all of its updates are in effect",
 		}
 
-	// This run may have changed some tables before the conflict, and the reads don't rule that out.
+	// This run may have changed some tables before the conflict, and the subrequests don't rule
+	// that out.
 	case isConflict && s.TableByTable && s.mayMissCommit():
 		return Verdict{
 			Action: StateUnknown, Reason: "transaction-unchecked",
@@ -179,8 +180,8 @@ func AfterCommit(f CommitFacts) Verdict {
 		}
 
 	// A handler that retries its own write after a lost response conflicts with itself, which only
-	// a read can detect. A 503 would release the key, and the retry wouldn't know that the commit
-	// may have been applied.
+	// a subrequest can detect. A 503 would release the key, and the retry wouldn't know that the
+	// commit may have been applied.
 	case isConflict && f.IsFirst && s.Read == ReadFailed:
 		return Verdict{Action: StateUnknown, Reason: "conflict-unchecked", Message: messageUnchecked}
 
@@ -190,7 +191,7 @@ func AfterCommit(f CommitFacts) Verdict {
 	case f.IsFirst && !s.OtherMayApply && !(s.IsTransaction && f.mayBeHidden(s)):
 		return Verdict{Action: Keep, Reason: "only-attempt"}
 
-	// The request may be a retry of an applied commit. A later read can tell.
+	// The request may be a retry of an applied commit. A later subrequest can tell.
 	case s.Read == ReadFailed:
 		return Verdict{Action: TryLater, Reason: "table-unreadable", Message: messageUnchecked}
 
@@ -211,8 +212,8 @@ func AfterCommit(f CommitFacts) Verdict {
 	case f.mayBeHidden(s):
 		return Verdict{Action: StateUnknown, Reason: "history-expired", Message: messageMayBeApplied}
 
-	// The request may be a retry of a commit that another node applied. A read with a fresh token
-	// can tell.
+	// The request may be a retry of a commit that another node applied. A subrequest with a fresh
+	// token can tell.
 	case s.MayHaveExpired && !rejectsCaller(f.Status):
 		return Verdict{Action: TryLater, Reason: "table-unreadable", Message: messageUnchecked}
 	}

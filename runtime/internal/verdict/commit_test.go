@@ -54,7 +54,7 @@ func (s commitSituation) isNeverApplied() bool {
 		return !s.found.OtherMayApply || s.failsRequirement
 	}
 	// Rejecting the only attempt is truthful if the catalog applies requests atomically. However, a
-	// handler can conflict with its own change, which a failed read may hide.
+	// handler can conflict with its own change, which a failed subrequest may hide.
 	mayHideChange := s.Status == 409 && s.found.Read == ReadFailed
 	return s.IsFirst && !s.isApplied() && !s.found.TableByTable && !mayHideChange
 }

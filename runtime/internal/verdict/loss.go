@@ -153,7 +153,7 @@ func AfterLoss(f LossFacts) Verdict {
 	case f.Trace == NeverLoads:
 		return Verdict{Action: Run, Reason: "object-never-loads"}
 
-	// A later read may be conclusive, so deciding now could be needlessly unsafe or final.
+	// A later subrequest may be conclusive, so deciding now could be needlessly unsafe or final.
 	case f.Read == ReadFailed:
 		return Verdict{
 			Action: TryLater, Reason: "catalog-unreadable",

@@ -17,7 +17,7 @@ const (
 	scanPlan
 )
 
-// anyEvidence picks evidence that Config.Reconcile or a read can produce for a request.
+// anyEvidence picks evidence that Config.Reconcile or a subrequest can produce for a request.
 func anyEvidence(c *chooser, kind request) (e Evidence) {
 	e.Unverified = c.either()
 	e.Creates = kind == creation || kind == commitWithFiles && c.either()
@@ -32,7 +32,7 @@ func anyEvidence(c *chooser, kind request) (e Evidence) {
 	case NoProof, FilesInUse:
 		e.Read = pick(c, allReads...)
 	case ResultShown, RuledOut:
-		e.Read = pick(c, ReadFound, ReadMissing, ReadUnsupported) // Config.Reconcile needs no read
+		e.Read = pick(c, ReadFound, ReadMissing, ReadUnsupported) // Config.Reconcile needs no subrequest
 	case NeverLoads:
 		e.Read = ReadFailed
 	default:

@@ -112,7 +112,7 @@ func OnReplay(f ReplayFacts) Verdict {
 	case needsSuccess && f.Caller == FirstCaller && isUnconfirmed:
 		return Verdict{Action: SucceedWithoutData, Reason: "success-without-read"}
 
-	// The caller's permission may have been revoked, and only a later read can tell.
+	// The caller's permission may have been revoked, and only a later subrequest can tell.
 	case f.Read == ReadFailed:
 		return Verdict{
 			Action: TryLater, Reason: "replay-unchecked",
@@ -132,7 +132,7 @@ func OnReplay(f ReplayFacts) Verdict {
 	case f.IsAuthorized:
 		return f.replay("authorized")
 
-	// The read neither allowed nor rejected the caller, and repeating it would give the same
+	// The subrequest neither allowed nor rejected the caller, and repeating it would give the same
 	// result.
 	case f.IsInconclusive:
 		return Verdict{
@@ -160,8 +160,8 @@ func OnReplay(f ReplayFacts) Verdict {
 	case f.IsOpaque && f.Read == ReadDenied && f.Caller == FirstCaller:
 		return f.withhold()
 
-	// The token may have been revoked, and neither middleware nor a read shows that the server
-	// still accepts it.
+	// The token may have been revoked, and neither middleware nor a subrequest shows that the
+	// server still accepts it.
 	case isTokenUnchecked && f.HasData && f.Caller == FirstCaller:
 		return Verdict{
 			Action: StateUnknown, Reason: "caller-unchecked",
@@ -175,8 +175,8 @@ func OnReplay(f ReplayFacts) Verdict {
 	// From here on the caller has different credentials and must prove that it may see the
 	// response.
 
-	// No read can show permission to see this response. A scan plan may depend on its caller's row
-	// filters.
+	// No subrequest can show permission to see this response. A scan plan may depend on its
+	// caller's row filters.
 	case f.IsOpaque, f.IsPlan && f.Status == http.StatusOK:
 		return f.withhold()
 

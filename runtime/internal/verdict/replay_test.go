@@ -29,7 +29,7 @@ func anyReplay(c *chooser) (s replaySituation) {
 	s.ReadsObject = !s.IsOpaque && c.either()
 	switch s.Read = pick(c, allReads...); s.Read {
 	case ReadUnsupported:
-		s.ReadStatus = pick(c, 0, 302, 400, 401, 403, 404) // the read of a signed request is always denied
+		s.ReadStatus = pick(c, 0, 302, 400, 401, 403, 404) // a signed request's subrequest is always denied
 		s.IsInconclusive = isOneOf(s.ReadStatus, 302, 400)
 	case ReadFound:
 		s.ReadStatus, s.IsSameObject = 200, s.ReadsObject && c.either()
@@ -45,8 +45,8 @@ func anyReplay(c *chooser) (s replaySituation) {
 	return s
 }
 
-// isAccepted reports whether a read showed that the server accepts the retry's credentials. For an
-// operation without a rule, Read is already the namespace listing.
+// isAccepted reports whether a subrequest showed that the server accepts the retry's credentials.
+// For an operation without a rule, Read is already the namespace listing.
 func (s replaySituation) isAccepted() bool {
 	return isOneOf(s.Read, ReadFound, ReadMissing) || s.Read == ReadUnsupported && s.listsNamespaces && !s.IsOpaque && !s.IsInconclusive
 }
