@@ -76,7 +76,7 @@ func TestCheck(t *testing.T) {
 }
 
 // A client that continues a transaction after an unknown outcome sends its first snapshot again.
-func TestPartOfCommitIsNotApplied(t *testing.T) {
+func TestCheckPartiallyAppliedCommit(t *testing.T) {
 	for _, step := range []int64{0, 1} { // format version 1 has no sequence numbers
 		first := snapshot(10, -1, step)
 		addFirst := `"updates":[{"action":"add-snapshot","snapshot":` + first + `},`

@@ -49,7 +49,7 @@ func TestConfirmsRefusal(t *testing.T) {
 }
 
 // The commit appends snapshot 30 to snapshot 20. A replica may return any older version of the table.
-func TestOldTableConfirmsNoRefusal(t *testing.T) {
+func TestStaleTableDoesNotConfirmRejection(t *testing.T) {
 	t.Parallel()
 	for _, step := range []int64{0, 1} { // format version 1 has no sequence numbers
 		first, second := snapshot(10, -1, step), snapshot(20, 10, 2*step)

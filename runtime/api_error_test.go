@@ -67,7 +67,7 @@ func TestErrorResponses(t *testing.T) {
 	}
 }
 
-func TestErrorOfHeadHasNoBody(t *testing.T) {
+func TestHeadErrorHasNoBody(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		server := newServer(t, failWithStatus(404))
@@ -82,7 +82,7 @@ func TestWriteError(t *testing.T) {
 	(&response{w, t}).want(500, `{"error":{"message":"Internal server error","type":"InternalServerException","code":500}}`)
 }
 
-func TestWriteErrorUsesTheLoggerOfTheContext(t *testing.T) {
+func TestWriteErrorUsesContextLogger(t *testing.T) {
 	t.Parallel()
 	var log strings.Builder
 	ctx := runtime.WithLogger(t.Context(), slog.New(slog.NewTextHandler(&log, nil)))
@@ -122,7 +122,7 @@ func TestOAuthErrors(t *testing.T) {
 
 // If a handler fails after the response has started, the connection is closed, so that the
 // client does not take the response for complete. Handlers can also close it on purpose.
-func TestConnectionIsClosed(t *testing.T) {
+func TestFailureMidResponseAbortsConnection(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		failLate := func(w http.ResponseWriter, _ *http.Request) error {

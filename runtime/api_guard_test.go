@@ -107,7 +107,7 @@ func TestRetryGetsFirstResponse(t *testing.T) {
 
 // Each request runs if it has no key, if the guard has no store, or if the operation is not
 // idempotent.
-func TestRunsEachRequest(t *testing.T) {
+func TestUnguardedRequestsAlwaysRun(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var nilGuard *runtime.Guard

@@ -12,7 +12,7 @@ import (
 )
 
 // The tests in examples/orders cover the other rules for specs that are not Iceberg's.
-func TestTextKeyAndProblem(t *testing.T) {
+func TestTextKeyWithProblemDetails(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		guard, closeGuard, err := sqlguard.Open(t.Context(), "sqlite:"+filepath.Join(t.TempDir(), "keys.db"), runtime.Config{})

@@ -45,7 +45,7 @@ func importsOf(file *ast.File) (paths []string) {
 }
 
 // An operation's ID or an engine's name in a string would bring knowledge of Iceberg past the boundaries of the packages.
-func TestOnlyTheTableNamesOperationsAndEngines(t *testing.T) {
+func TestNoHardcodedOperationsOrEngines(t *testing.T) {
 	t.Parallel()
 	names := []string{"User-Agent", "X-Client-Version"}
 	for _, op := range runtime.IcebergOperations() {
@@ -71,7 +71,7 @@ func TestOnlyTheTableNamesOperationsAndEngines(t *testing.T) {
 	}
 }
 
-func TestDecisionsHaveNoInputOrOutput(t *testing.T) {
+func TestVerdictPackageDoesNoIO(t *testing.T) {
 	t.Parallel()
 	set, files := parseSources(t, "internal/verdict/*.go")
 	for _, file := range files {

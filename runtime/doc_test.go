@@ -50,7 +50,7 @@ func serveCatalog(ctx context.Context, db *bun.DB, listener net.Listener) error 
 	return http.Serve(listener, e)
 }
 
-func TestExampleOfThePackageComment(t *testing.T) {
+func TestPackageDocExample(t *testing.T) {
 	t.Parallel()
 	source, err := os.ReadFile("doc_test.go")
 	if err != nil {
@@ -122,7 +122,7 @@ func startExample(t *testing.T) string {
 }
 
 // A reader finds each exported name in one of the groups of the package comment. A constant with a type counts as its type.
-func TestPackageCommentHasAllNames(t *testing.T) {
+func TestPackageDocListsAllNames(t *testing.T) {
 	t.Parallel()
 	docs := packageDocs(t)
 	var names []string
@@ -145,7 +145,7 @@ func TestPackageCommentHasAllNames(t *testing.T) {
 	}
 }
 
-func TestCommentOfConfigHasAllFields(t *testing.T) {
+func TestConfigDocListsAllFields(t *testing.T) {
 	t.Parallel()
 	types := packageDocs(t).Types
 	index := slices.IndexFunc(types, func(typ *doc.Type) bool { return typ.Name == "Config" })

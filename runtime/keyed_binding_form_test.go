@@ -92,7 +92,7 @@ func TestRebuiltFormAfterLostAttempt(t *testing.T) {
 	})
 }
 
-func TestFormInRecordsOfOtherReleases(t *testing.T) {
+func TestFormRecordsAcrossReleases(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		// Earlier releases store the first hash, and look for it before they look at the version.

@@ -72,7 +72,7 @@ func insertRecord(t *testing.T, s store.Store, binding store.Binding, final bool
 	return claim.Key
 }
 
-func TestRecordsOfOtherReleases(t *testing.T) {
+func TestRecordsAcrossReleases(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		for _, mode := range modes {
@@ -111,7 +111,7 @@ func TestRecordsOfOtherReleases(t *testing.T) {
 }
 
 // Two base paths can be two catalogs, also if the router removes them.
-func TestBasePathBelongsToKey(t *testing.T) {
+func TestKeyIsBoundToBasePath(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		for _, strip := range []bool{false, true} {

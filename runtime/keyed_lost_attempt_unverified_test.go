@@ -12,7 +12,7 @@ import (
 
 // A caller may create a table that it cannot read. The guard then calls no Config.Reconcile for it, and must
 // be as careful as without that hook.
-func TestReconcileDoesNotAllowSecondCreation(t *testing.T) {
+func TestReconcileDoesNotAllowDuplicateCreate(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		server, create := newServer(t, nil, func(cfg *runtime.Config) {
@@ -32,7 +32,7 @@ func TestReconcileDoesNotAllowSecondCreation(t *testing.T) {
 }
 
 // The table is still there after the second run, so the handler's silence is no success.
-func TestSilentRerunOfUnverifiedDropIsNoSuccess(t *testing.T) {
+func TestSilentRerunOfUnverifiedDropIsUnknown(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		server := newServer(t, nil, func(cfg *runtime.Config) {

@@ -37,7 +37,7 @@ func cutAudit(length int) func(*store.Claim) {
 
 // A creation is applied, and its table is renamed before the retry. So the name is free again, and only
 // the record can show that a second run would create the table twice.
-func TestWeakStoreCausesNoSecondCreation(t *testing.T) {
+func TestWeakStoreDoesNotDuplicateCreate(t *testing.T) {
 	t.Parallel()
 	for name, weak := range map[string]weakStore{
 		"complete store":     {},
@@ -75,7 +75,7 @@ func TestWeakStoreCausesNoSecondCreation(t *testing.T) {
 
 // The retry's own evidence describes the new table. A later retry must not take it for the dropped table,
 // also if it reaches a node whose store honours NoTakeover.
-func TestUnaskedTakeoverLeavesNoFalseEvidence(t *testing.T) {
+func TestUnrequestedTakeoverLeavesNoFalseEvidence(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		weak := &weakStore{Store: newMemory(t), claim: ignoreNoTakeover}
@@ -95,7 +95,7 @@ func TestUnaskedTakeoverLeavesNoFalseEvidence(t *testing.T) {
 }
 
 // storetest accepts a store that keeps only 64 bytes of Audit.
-func TestDropProgressesWithShortAudit(t *testing.T) {
+func TestDropProgressesWithTruncatedAudit(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		server := newServerWithStore(t, &weakStore{Store: newMemory(t), claim: cutAudit(64)}, nil)

@@ -9,7 +9,7 @@ import (
 )
 
 // A channel that one synctest.Test has created would crash the next. The large body has several blocks.
-func TestCompressionSharesNoChannel(t *testing.T) {
+func TestCompressionDoesNotShareChannels(t *testing.T) {
 	t.Parallel()
 	for _, size := range []int{2 << 10, 300 << 10, 2 << 10} {
 		synctest.Test(t, func(t *testing.T) {

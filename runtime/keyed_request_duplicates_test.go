@@ -208,7 +208,7 @@ func TestWaitEndsWhenClientDisconnects(t *testing.T) {
 
 // While a different server holds the key, all duplicates in a process share the calls that poll
 // the store.
-func TestDuplicatesOnAnotherServer(t *testing.T) {
+func TestDuplicatesOnAnotherNode(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newMemory(t)

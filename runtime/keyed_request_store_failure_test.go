@@ -119,7 +119,7 @@ func TestFinalizeFails(t *testing.T) {
 }
 
 // The guard stops storing an outcome when the store returns an error that a retry cannot fix.
-func TestFinalizeFailsForGood(t *testing.T) {
+func TestFinalizeFailsPermanently(t *testing.T) {
 	t.Parallel()
 	for _, err := range []error{store.ErrLeaseLost, store.ErrCorrupt, store.ErrClosed} {
 		synctest.Test(t, func(t *testing.T) {

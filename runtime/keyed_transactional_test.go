@@ -120,7 +120,7 @@ func TestConcurrentTransactions(t *testing.T) {
 
 // After a deadlock the handler runs again. The client gets the response of the last run, and the
 // changes and errors of earlier runs are discarded.
-func TestTransactionIsRepeated(t *testing.T) {
+func TestTransactionIsRetriedAfterDeadlock(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newTransactionalStore(t)
@@ -223,7 +223,7 @@ func TestTransactionBypass(t *testing.T) {
 }
 
 // A retry does not run the handler, whatever the time in its key is.
-func TestTransactionOfRetry(t *testing.T) {
+func TestTransactionalRetrySkipsHandler(t *testing.T) {
 	t.Parallel()
 	for _, age := range []time.Duration{0, 2 * time.Second, time.Hour, -time.Hour} {
 		synctest.Test(t, func(t *testing.T) {

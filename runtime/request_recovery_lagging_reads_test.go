@@ -39,7 +39,7 @@ func protectedCatalog(t *testing.T, table string, options ...func(*runtime.Confi
 }
 
 // The commit is applied and gets 500, so its second run conflicts with it.
-func TestOldTableProvesNoConflict(t *testing.T) {
+func TestStaleTableDoesNotProveConflict(t *testing.T) {
 	t.Parallel()
 	for _, shown := range []int{1, 2} {
 		for key, rule := range map[bool]string{true: "rerun-refused", false: "other-run-may-apply"} {
@@ -64,7 +64,7 @@ func TestOldTableProvesNoConflict(t *testing.T) {
 }
 
 // Only a schema that is newer than the client's shows that the conflict is with a rival.
-func TestConflictOfSchemaChangeNeedsNewerTable(t *testing.T) {
+func TestSchemaConflictRequiresNewerTable(t *testing.T) {
 	t.Parallel()
 	for schema, want := range map[int]int{0: 500, 1: 500, 2: 409} {
 		synctest.Test(t, func(t *testing.T) {
@@ -139,7 +139,7 @@ func TestPurgeAfterFailedRead(t *testing.T) {
 
 // The subrequest right after the attempt shows that the table is gone. So an older table of that
 // name is another table.
-func TestDropSparesTableThatGotTheName(t *testing.T) {
+func TestDropSparesTableThatReusedName(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		o, catalog := protectedCatalog(t, tableOf("other", 1, ""))

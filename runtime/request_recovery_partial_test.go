@@ -36,7 +36,7 @@ func newIndexServer(t *testing.T, create runtime.Handler, load http.HandlerFunc)
 }
 
 // The server may have given the new index another name, because the requested name was in use.
-func TestDerivedCreationNeverRunsAgain(t *testing.T) {
+func TestDerivedCreateIsNeverRerun(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		server := newIndexServer(t, respondWith(502, `{}`), func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, indexBody) })

@@ -12,7 +12,7 @@ import (
 )
 
 // A handler ends at the deadline of a timeout middleware, or at ExecutionTimeout if that is earlier.
-func TestHandlerKeepsDeadlineOfRequest(t *testing.T) {
+func TestHandlerKeepsRequestDeadline(t *testing.T) {
 	t.Parallel()
 	for _, mode := range modes {
 		for timeout, want := range map[time.Duration]time.Duration{10 * time.Second: 10 * time.Second, time.Hour: time.Minute} {
@@ -43,7 +43,7 @@ func TestHandlerKeepsDeadlineOfRequest(t *testing.T) {
 }
 
 // A client that has given up may have deleted its files. With a key, only DuckDB does so.
-func TestTransactionOfEndedRequest(t *testing.T) {
+func TestTransactionOfAbandonedRequest(t *testing.T) {
 	t.Parallel()
 	for _, disconnects := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {

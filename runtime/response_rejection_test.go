@@ -13,7 +13,7 @@ import (
 )
 
 // A refusal becomes "commit state unknown" only for a commit that may have been applied.
-func TestRefusedRetry(t *testing.T) {
+func TestRejectedRetry(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		commit := request{path: tablePath, user: "alice"}
@@ -78,7 +78,7 @@ func TestRefuseRerun(t *testing.T) {
 }
 
 // DuckDB and Java delete the files of a commit after a 403, also if it is the repetition of a success.
-func TestAuthorizeRefusesRepetitionWithoutKey(t *testing.T) {
+func TestAuthorizeRejectsKeylessRetry(t *testing.T) {
 	t.Parallel()
 	java, duckDB := http.Header{"X-Client-Version": {"Apache Iceberg 1.10.0"}}, http.Header{"User-Agent": {"duckdb/v1.5.5"}}
 	commit := func(client http.Header, snapshot int) request {

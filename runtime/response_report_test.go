@@ -92,7 +92,7 @@ func (o operator) wantReport(r request, status int, rule string, event runtime.E
 	return got
 }
 
-func TestRefusalsOfTheProtocolAreReported(t *testing.T) {
+func TestProtocolRejectionsAreReported(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var refusal func() error
@@ -303,7 +303,7 @@ func TestUncheckedConflictIsNotSent(t *testing.T) {
 	})
 }
 
-func TestRefusedReplaysAreReported(t *testing.T) {
+func TestRejectedReplaysAreReported(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		o := newOperator(t, newMemory(t), nil)

@@ -47,7 +47,7 @@ func TestEndpointsUseIcebergSpelling(t *testing.T) {
 	}
 }
 
-func TestEndpointsOfExtensionsAreUnchanged(t *testing.T) {
+func TestExtensionEndpointsAreUnchanged(t *testing.T) {
 	t.Parallel()
 	extensions := []string{
 		"GET /admin/v1/config",
@@ -66,7 +66,7 @@ func TestEndpointsOfExtensionsAreUnchanged(t *testing.T) {
 		slices.Concat(extensions, []string{"GET /v1/config", "POST /v1/{prefix}/namespaces"}))
 }
 
-func TestEndpointsOfUnusualSpecs(t *testing.T) {
+func TestEndpointsForUnusualSpecs(t *testing.T) {
 	t.Parallel()
 	const config, list = "GET /v1/config", "GET /v1/{prefix}/namespaces"
 	for name, c := range map[string]struct{ declared, want []string }{
@@ -81,7 +81,7 @@ func TestEndpointsOfUnusualSpecs(t *testing.T) {
 	}
 }
 
-func TestConfigFieldOfAnotherTypeIsLeftUnset(t *testing.T) {
+func TestMistypedConfigFieldIsLeftUnset(t *testing.T) {
 	t.Parallel()
 	type config struct {
 		Endpoints *[]struct{ Path string } `json:"endpoints,omitempty"`

@@ -71,7 +71,7 @@ func TestReadParameters(t *testing.T) {
 	}
 }
 
-func TestReadParametersRefuses(t *testing.T) {
+func TestReadParametersRejectsInvalid(t *testing.T) {
 	t.Parallel()
 	digits := strings.Repeat("9", 100)
 	for target, message := range map[string]string{

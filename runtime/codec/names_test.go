@@ -65,7 +65,7 @@ func TestJoinedLevelsInExtension(t *testing.T) {
 	}
 }
 
-func TestOtherCaseInExtension(t *testing.T) {
+func TestCaseVariantFieldsInExtension(t *testing.T) {
 	t.Parallel()
 	named := map[string]string{"kind": "", "name": "", "inner": "Named"}
 	checker := NewChecker(Shapes{

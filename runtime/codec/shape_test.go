@@ -80,7 +80,7 @@ func TestShapesAccept(t *testing.T) {
 	}
 }
 
-func TestShapesRefuse(t *testing.T) {
+func TestShapesReject(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
 		`null`:                           "Request body must not be null",
@@ -119,7 +119,7 @@ func TestShapesRefuse(t *testing.T) {
 }
 
 // A property whose name differs only in case is unknown, and encoding/json must not decode it.
-func TestShapesHideMembersOfAnotherCase(t *testing.T) {
+func TestShapesHideWrongCaseProperties(t *testing.T) {
 	t.Parallel()
 	for _, members := range []string{
 		`"NAME":1,"name":"n","note":"x","requirements":[]`,

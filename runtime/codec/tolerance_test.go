@@ -11,7 +11,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/codec"
 )
 
-func TestCommitsOfRealClients(t *testing.T) {
+func TestRealClientCommits(t *testing.T) {
 	const iceberg, other = "/v1/{prefix}/namespaces/{namespace}/tables/{table}", "/tables/{table}"
 	checker := codec.NewChecker(codec.Shapes{ // as for the spec of Iceberg 1.6, where snapshot-id is not nullable
 		"CommitTableRequest": {Required: []string{"requirements", "updates"}, Members: map[string]string{"requirements": "[]R", "updates": "[]U"}},

@@ -16,7 +16,7 @@ import (
 	"github.com/onceberg/onceberg/store/memory"
 )
 
-func TestRegisterWarnsOfKeyOnUnknownRoute(t *testing.T) {
+func TestRegisterWarnsAboutKeyOnUnknownRoute(t *testing.T) {
 	records, err := memory.New(memory.Options{})
 	if err != nil {
 		t.Fatal(err)

@@ -8,7 +8,7 @@ import (
 )
 
 // A later version of Echo may rename its middleware list, or change its type.
-func TestUnknownListOfMiddlewaresCausesNoPanic(t *testing.T) {
+func TestUnknownMiddlewareFieldDoesNotPanic(t *testing.T) {
 	other := reflect.ValueOf(&struct{ premiddleware []string }{[]string{"a", "b"}}).Elem()
 	if moveLastToFront(other.FieldByName("premiddleware")) || moveLastToFront(other.FieldByName("missing")) {
 		t.Error("an unknown field counts as the list")

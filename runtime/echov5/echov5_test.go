@@ -52,7 +52,7 @@ func TestHandleErrorAfterResponse(t *testing.T) {
 }
 
 // An operation writes a single response, whatever the error handler of the server does.
-func TestOwnErrorHandler(t *testing.T) {
+func TestCustomErrorHandler(t *testing.T) {
 	t.Parallel()
 	e := echo.New()
 	op := &runtime.Operation{ID: "a", Method: http.MethodGet, Path: "/"}

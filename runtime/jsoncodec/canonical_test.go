@@ -67,7 +67,7 @@ func TestAppendCanonicalDifferentValues(t *testing.T) {
 	}
 }
 
-func TestAppendCanonicalRefuses(t *testing.T) {
+func TestAppendCanonicalRejectsInvalid(t *testing.T) {
 	t.Parallel()
 	const maxDepth = 10000 // of encoding/json
 	nested := func(depth int) string { return strings.Repeat("[", depth) + strings.Repeat("]", depth) }

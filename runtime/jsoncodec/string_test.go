@@ -8,7 +8,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
-func TestEveryByteAtEveryPositionOfAString(t *testing.T) {
+func TestMarshalStringWithEveryByteAtEveryPosition(t *testing.T) {
 	t.Parallel()
 	const letters = "abcdefghijklmnopqrstuvwxyz"
 	for size := range len(letters) {

@@ -210,7 +210,7 @@ func TestSpans(t *testing.T) {
 }
 
 // The guard reports a success after the middleware that has started the request's span has returned.
-func TestSpanAfterEndOfRequest(t *testing.T) {
+func TestSpanAfterRequestEnds(t *testing.T) {
 	t.Parallel()
 	c := newTestObserver(t)
 	ctx, request := c.traces.Tracer("test").Start(t.Context(), "request")

@@ -24,14 +24,14 @@ func TestIsLargeLeavesTheBodyIntact(t *testing.T) {
 	}
 }
 
-func TestACompressedBodyCountsAsLarge(t *testing.T) {
+func TestCompressedBodyCountsAsLarge(t *testing.T) {
 	c := newCaller(admission.NewCallers(), "")
 	c.Request.ContentLength = 1
 	c.Request.Header.Set("Content-Encoding", "gzip")
 	equal(t, "IsLarge", c.IsLarge(), true)
 }
 
-func TestAWithheldBodyFailsAndRecordsTheRead(t *testing.T) {
+func TestWithheldBodyFailsAndRecordsRead(t *testing.T) {
 	body := admission.WithheldBody()
 	equal(t, "WasRead at first", body.WasRead(), false)
 	_, err := io.ReadAll(body)

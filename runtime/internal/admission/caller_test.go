@@ -27,7 +27,7 @@ func equal[T comparable](t *testing.T, name string, got, want T) {
 	}
 }
 
-func TestACallerIsAcceptedUntilARefusalOrForFiveMinutes(t *testing.T) {
+func TestAcceptanceEndsOnRejectionOrExpiry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		recent := admission.NewCallers()
 		alice := newCaller(recent, "alice")
@@ -43,7 +43,7 @@ func TestACallerIsAcceptedUntilARefusalOrForFiveMinutes(t *testing.T) {
 	})
 }
 
-func TestASuccessDoesNotClearOtherAnonymousCallers(t *testing.T) {
+func TestSuccessDoesNotClearOtherAnonymousCallers(t *testing.T) {
 	anonymous := newCaller(admission.NewCallers(), "")
 	anonymous.NoteRefused()
 	anonymous.NoteAccepted()
@@ -52,7 +52,7 @@ func TestASuccessDoesNotClearOtherAnonymousCallers(t *testing.T) {
 	equal(t, "IsAccepted with a principal", anonymous.IsAccepted(), true)
 }
 
-func TestAQuotaConcernsOneCallerAndAUsedTokenAll(t *testing.T) {
+func TestQuotaIsPerCallerButUsedTokenIsGlobal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		recent := admission.NewCallers()
 		alice, bob := newCaller(recent, "alice"), newCaller(recent, "bob")
@@ -64,7 +64,7 @@ func TestAQuotaConcernsOneCallerAndAUsedTokenAll(t *testing.T) {
 	})
 }
 
-func TestTheSpecDeclaresFurtherCredentials(t *testing.T) {
+func TestSpecDeclaredCredentials(t *testing.T) {
 	c := newCaller(admission.NewCallers(), "")
 	c.RequiresAuth = true
 	c.Schemes = []httpmsg.Field{{In: "header", Name: "X-Badge"}}

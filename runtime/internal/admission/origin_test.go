@@ -30,7 +30,7 @@ func newRequest(p admission.Prober) admission.Request {
 	return admission.Request{Caller: newCaller(admission.NewCallers(), "alice"), Prober: p, MayPrecedeAuthentication: true}
 }
 
-func TestWhoHasSentAResponse(t *testing.T) {
+func TestClassifyResponseOrigin(t *testing.T) {
 	page := admission.Response{Status: 200, Header: http.Header{"Content-Type": {"text/html"}}}
 	for name, c := range map[string]struct {
 		response   admission.Response
@@ -57,7 +57,7 @@ func TestWhoHasSentAResponse(t *testing.T) {
 	}
 }
 
-func TestARefusalInATransactionNeedsNoProbe(t *testing.T) {
+func TestRejectionInTransactionSkipsProbe(t *testing.T) {
 	r := newRequest(nil)
 	r.IsInTransaction = true
 	missing := admission.Response{Status: 404, Body: []byte(`{"error":{"type":"NoSuchTableException"}}`)}
@@ -65,7 +65,7 @@ func TestARefusalInATransactionNeedsNoProbe(t *testing.T) {
 	equal(t, "a bare 404", r.Classify(admission.Response{Status: 404}).Origin, admission.FromAuthentication)
 }
 
-func TestA401AfterAnAcceptedSubrequestMeansAUsedTokenOrPublicReads(t *testing.T) {
+func TestClassify401AfterAcceptedSubrequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for isUsedUp, probe := range map[bool]subrequest.Response{true: unauthenticated, false: allowed} {
 			r := newRequest(prober{found: probe, wasAccepted: true})

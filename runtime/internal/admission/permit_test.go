@@ -18,7 +18,7 @@ func waitOf(t *testing.T, c *admission.Caller) time.Duration {
 	return time.Since(start)
 }
 
-func TestHowLongAnUnknownCallerWaitsForThePermitOfAnother(t *testing.T) {
+func TestUnknownCallerPermitWaitTime(t *testing.T) {
 	for name, c := range map[string]struct {
 		holder func(*admission.Caller)
 		want   time.Duration
@@ -48,7 +48,7 @@ func TestHowLongAnUnknownCallerWaitsForThePermitOfAnother(t *testing.T) {
 	}
 }
 
-func TestOnlyUnknownCallersWaitAndOnlyAfterARecentRefusal(t *testing.T) {
+func TestOnlyUnknownCallersWaitAfterRecentRejection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		recent := admission.NewCallers()
 		waitOfTwo := func(token string) time.Duration {
@@ -65,7 +65,7 @@ func TestOnlyUnknownCallersWaitAndOnlyAfterARecentRefusal(t *testing.T) {
 	})
 }
 
-func TestANewTokenOvertakesRefusedCallers(t *testing.T) {
+func TestNewTokenOvertakesRejectedCallers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		recent := admission.NewCallers()
 		newCaller(recent, "invalid").NoteRefused()

@@ -33,7 +33,7 @@ func newForm(boundary, content string) *binding.Request {
 	return r
 }
 
-func TestWhichRequestIsARetry(t *testing.T) {
+func TestMatchesRecognizesRetries(t *testing.T) {
 	plain := newRequest(tables, "")
 	otherOperation := newRequest(tables, "")
 	otherOperation.OperationID = "other"
@@ -63,7 +63,7 @@ func TestWhichRequestIsARetry(t *testing.T) {
 	}
 }
 
-func TestAKeyBelongsToItsTenant(t *testing.T) {
+func TestKeyIsBoundToTenant(t *testing.T) {
 	r := newRequest(tables, "").HTTP
 	unbound := binding.Tenant(r, nil)
 	withoutHeader := binding.Tenant(r, []string{"x-org"})

@@ -23,7 +23,7 @@ func storedBinding(suffix, request string) store.Binding {
 	return stored
 }
 
-func TestStoredFormOfABinding(t *testing.T) {
+func TestBindingStoredFormat(t *testing.T) {
 	for _, c := range []struct {
 		request      *binding.Request
 		suffix, hash string
@@ -41,7 +41,7 @@ func TestStoredFormOfABinding(t *testing.T) {
 	}
 }
 
-func TestRecordsOfEarlierReleasesMatchOnlyTheirRequest(t *testing.T) {
+func TestOldRecordsMatchOnlyTheirRequest(t *testing.T) {
 	for _, stored := range []store.Binding{storedBinding("", hashV1), storedBinding("", hashV2), storedBinding(" hash=2 tenant=X-Org=1", hashV2)} {
 		for _, body := range []string{storedBody, "{}"} {
 			r := newRequest(tables, body)
@@ -52,7 +52,7 @@ func TestRecordsOfEarlierReleasesMatchOnlyTheirRequest(t *testing.T) {
 	}
 }
 
-func TestAnUnknownVersionIsAnErrorAndNoMismatch(t *testing.T) {
+func TestUnknownHashVersionIsAnError(t *testing.T) {
 	r := newRequest(tables, storedBody)
 	if got, err := r.Matches(r.Binding(), storedBinding(" hash=99", hashV1)); got || err == nil {
 		t.Errorf("Matches = %v, %v, want an error", got, err)

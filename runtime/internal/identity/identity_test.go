@@ -11,7 +11,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/identity"
 )
 
-func TestCredentialsHaveOnlyTheFieldsThatIdentifyTheSender(t *testing.T) {
+func TestCredentialsIncludeOnlyIdentifyingFields(t *testing.T) {
 	r := httptest.NewRequest("POST", "/?access_token=q&page=2", nil)
 	for _, name := range []string{"Authorization", "X-Api-Key", "Idempotency-Key", "User-Agent", "Content-Type", "X-Request-Id"} {
 		r.Header.Set(name, "h")
@@ -23,7 +23,7 @@ func TestCredentialsHaveOnlyTheFieldsThatIdentifyTheSender(t *testing.T) {
 	}
 }
 
-func TestAPasswordComesWithASecretOfTheProcess(t *testing.T) {
+func TestBasicAuthCredentialsIncludeProcessSecret(t *testing.T) {
 	r := httptest.NewRequest("POST", "/", nil)
 	r.SetBasicAuth("alice", "guessable")
 	if got := identity.Credentials(r); len(got) != 2 || !slices.Equal(got, identity.Credentials(r)) {
@@ -48,7 +48,7 @@ func TestSignatures(t *testing.T) {
 	}
 }
 
-func TestAWatchGetsTheFirstPrincipal(t *testing.T) {
+func TestWatchKeepsFirstPrincipal(t *testing.T) {
 	ctx, watch := identity.WatchPrincipal(t.Context())
 	if watch.Name() != "" || identity.Principal(ctx) != "" {
 		t.Error("a new context has a principal")

@@ -12,7 +12,7 @@ import (
 
 func jsonHeader() http.Header { return http.Header{"Content-Type": {"application/json"}} }
 
-func TestOnlyTheHeadersForAReplayAreStored(t *testing.T) {
+func TestOnlyReplayHeadersAreStored(t *testing.T) {
 	policy := outcome.Policy{Headers: []string{"X-Declared", "Content-Length"}}
 	header := http.Header{"ETag": {"1"}, "X-Declared": {"2"}, "Set-Cookie": {"3"}, "Content-Length": {"4"}, "Location": {signedURL}}
 	got := policy.New(201, header)
@@ -27,7 +27,7 @@ func TestOnlyTheHeadersForAReplayAreStored(t *testing.T) {
 	}
 }
 
-func TestABodyReturnsUnchanged(t *testing.T) {
+func TestBodyRoundTrip(t *testing.T) {
 	for body, kind := range map[string]store.Kind{
 		"":                        "body",
 		`{ "a": 1 }`:              "body",
@@ -48,7 +48,7 @@ func TestABodyReturnsUnchanged(t *testing.T) {
 	}
 }
 
-func TestStoredFormsOfABody(t *testing.T) {
+func TestBodyStoredFormats(t *testing.T) {
 	const frame = "\x28\xb5\x2f\xfd\x20\x02\x11\x00\x00{}"
 	for _, c := range []struct {
 		kind     store.Kind
@@ -71,7 +71,7 @@ func TestStoredFormsOfABody(t *testing.T) {
 }
 
 // Records survive upgrades, so these strings must not change.
-func TestStoredFormOfANote(t *testing.T) {
+func TestNoteStoredFormat(t *testing.T) {
 	for text, note := range map[string]outcome.Note{
 		"":                                     {},
 		"anonymous=1":                          {WasAnonymous: true},

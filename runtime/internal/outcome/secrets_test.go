@@ -37,7 +37,7 @@ func TestRemoveSecrets(t *testing.T) {
 	}
 }
 
-func TestThePolicyDecidesWhichMembersAreSecrets(t *testing.T) {
+func TestPolicySelectsSecretFields(t *testing.T) {
 	const body = `{"a/b":["plain","` + signedURL + `"],"s3.secret-access-key":"x","config":{"token":"x","region":"r"},"storage-credentials":[{}]}`
 	for want, policy := range map[string]outcome.Policy{
 		"/a~1b/1 /s3.secret-access-key":                                    {},

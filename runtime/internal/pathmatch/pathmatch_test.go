@@ -9,7 +9,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/pathmatch"
 )
 
-func TestATemplateMatchesTheEndOfAPath(t *testing.T) {
+func TestTemplateMatchesPathSuffix(t *testing.T) {
 	template := strings.Split("/tables/{table}/{file}.json", "/")
 	for path, want := range map[string][]pathmatch.Value{
 		"/tables/t/f.json":          {{Name: "table", Raw: "t"}, {Name: "file", Raw: "f"}},
@@ -28,7 +28,7 @@ func TestATemplateMatchesTheEndOfAPath(t *testing.T) {
 	}
 }
 
-func TestSplitBeforeAcceptsThePathsThatRoutersAccept(t *testing.T) {
+func TestSplitBeforeAcceptsSamePathsAsRouters(t *testing.T) {
 	for path, want := range map[string][]string{
 		"/base/tables/a%2Fb": {"tables", "a%2Fb"},
 		"/base/%74ables/t":   {"%74ables", "t"},

@@ -11,7 +11,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
-func TestAFailedCommitIsSoughtInItsTable(t *testing.T) {
+func TestFailedCommitIsLookedUpInTable(t *testing.T) {
 	for name, test := range map[string]struct {
 		status, head, loadStatus int
 		want                     string
@@ -35,7 +35,7 @@ func TestAFailedCommitIsSoughtInItsTable(t *testing.T) {
 	}
 }
 
-func TestALaggingLoadConfirmsNoConflict(t *testing.T) {
+func TestStaleLoadDoesNotConfirmConflict(t *testing.T) {
 	withCatalog(t, "without the parent snapshot", func(t *testing.T, c *catalog) {
 		c.tables[table] = `{"metadata":{"format-version":2,"table-uuid":"a","last-sequence-number":0,"last-updated-ms":1},"metadata-location":"0.json"}`
 		got := c.receive("updateTable", commit).CheckCommit(recovery.Attempt{Status: 409}, false)
@@ -43,7 +43,7 @@ func TestALaggingLoadConfirmsNoConflict(t *testing.T) {
 	})
 }
 
-func TestConfirmConflictTrustsOnlyTheCommitOfARival(t *testing.T) {
+func TestConfirmConflictTrustsOnlyConcurrentCommit(t *testing.T) {
 	// The load within the request may show the request's own commit, which is then rolled back.
 	for head, want := range map[int]string{3: "commit-superseded", 2: "table-unreadable"} {
 		withCatalog(t, want, func(t *testing.T, c *catalog) {
@@ -59,7 +59,7 @@ func TestConfirmConflictTrustsOnlyTheCommitOfARival(t *testing.T) {
 	}
 }
 
-func TestShowsSuccessNoticesARollback(t *testing.T) {
+func TestShowsSuccessDetectsRollback(t *testing.T) {
 	for operation, body := range map[string]string{"updateTable": commit, "createTable": `{"name":"t"}`} {
 		withCatalog(t, operation, func(t *testing.T, c *catalog) {
 			reported := recovery.Attempt{Status: 200, Succeeded: true, Body: []byte(tableAt("a", 2))}
@@ -71,7 +71,7 @@ func TestShowsSuccessNoticesARollback(t *testing.T) {
 	}
 }
 
-func TestTheNodeRemembersTheCommitOfARefusedCaller(t *testing.T) {
+func TestNodeRemembersRejectedCallersCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		commits := &recovery.RecentCommits{MaxWait: time.Minute}
 		refuse := func(target, engine string) recovery.CommitHistory {

@@ -23,7 +23,7 @@ func retryOf(first *recovery.History, heldFor time.Duration) *recovery.History {
 	return retry
 }
 
-func TestARetryComparesTheCatalogWithThePreImage(t *testing.T) {
+func TestRetryComparesCatalogWithPreImage(t *testing.T) {
 	for name, test := range map[string]struct {
 		operation, body string
 		path, loaded    string // the only table after the attempt
@@ -50,7 +50,7 @@ func TestARetryComparesTheCatalogWithThePreImage(t *testing.T) {
 	}
 }
 
-func TestOnlyAPromptCheckVerifiesAFailure(t *testing.T) {
+func TestOnlyTimelyCheckVerifiesFailure(t *testing.T) {
 	for name, test := range map[string]struct {
 		duration, heldFor time.Duration
 		loadStatus        int
@@ -74,7 +74,7 @@ func TestOnlyAPromptCheckVerifiesAFailure(t *testing.T) {
 	}
 }
 
-func TestStoredFormOfThePreImage(t *testing.T) {
+func TestPreImageStoredFormat(t *testing.T) {
 	withCatalog(t, "without a load", func(t *testing.T, c *catalog) {
 		h := &recovery.History{Key: "key"}
 		throttled := c.receive("dropTable", "")
@@ -92,7 +92,7 @@ func TestStoredFormOfThePreImage(t *testing.T) {
 	})
 }
 
-func TestARepetitionIsSafeOnlyWithARule(t *testing.T) {
+func TestRerunIsSafeOnlyWithRule(t *testing.T) {
 	withCatalog(t, "createTable", func(t *testing.T, c *catalog) {
 		h := &recovery.History{WasLost: true}
 		r := c.receive("createTable", `{"name":"t"}`)

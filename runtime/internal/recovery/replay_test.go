@@ -19,7 +19,7 @@ func checkReplay(r *recovery.Recovery, body string, note outcome.Note) recovery.
 	return r.CheckReplay(&recovery.History{Key: "key"}, stored)
 }
 
-func TestWhoGetsAReplay(t *testing.T) {
+func TestReplayAuthorization(t *testing.T) {
 	for name, test := range map[string]struct {
 		caller, uuid string
 		loadStatus   int
@@ -43,7 +43,7 @@ func TestWhoGetsAReplay(t *testing.T) {
 	}
 }
 
-func TestAReplayGetsNewCredentialsOnlyForTheSameTable(t *testing.T) {
+func TestReplayRenewsCredentialsOnlyForSameTable(t *testing.T) {
 	withSecret := func(uuid, secret string) string {
 		return `{"config":{"s3.secret-access-key":"` + secret + `"},` + tableAt(uuid, 1)[1:]
 	}
@@ -63,7 +63,7 @@ func TestAReplayGetsNewCredentialsOnlyForTheSameTable(t *testing.T) {
 	})
 }
 
-func TestLargeMetadataIsOmittedIfAReplayCanLoadIt(t *testing.T) {
+func TestLargeMetadataIsOmittedIfReloadable(t *testing.T) {
 	withCatalog(t, "updateTable", func(t *testing.T, c *catalog) {
 		large := []byte(tableAt("a", 2) + strings.Repeat(" ", 32<<10))
 		for _, canSend := range []bool{true, false} {

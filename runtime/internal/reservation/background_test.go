@@ -7,7 +7,7 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-func TestAFailedWriteIsRepeated(t *testing.T) {
+func TestFailedWriteIsRetried(t *testing.T) {
 	forEachEnding(t, func(t *testing.T, n *node, end ending) {
 		n.failsEnding.Store(true)
 		n.failsRenewal.Store(true)
@@ -21,7 +21,7 @@ func TestAFailedWriteIsRepeated(t *testing.T) {
 	})
 }
 
-func TestAnOutcomeThatIsNotStoredYetHoldsTheKeyAndTheDuplicates(t *testing.T) {
+func TestPendingOutcomeHoldsKeyAndBlocksDuplicates(t *testing.T) {
 	for name, c := range map[string]struct {
 		then func(*node)
 		want *store.Outcome

@@ -45,7 +45,7 @@ func TestDuplicatesWaitForTheFirstRequest(t *testing.T) {
 	})
 }
 
-func TestAnotherKeyRequestOrPrincipalIsNoDuplicate(t *testing.T) {
+func TestDuplicateRequiresSameKeyRequestAndPrincipal(t *testing.T) {
 	var keys reservation.Keys
 	for _, claim := range []store.Claim{
 		{Key: "a"},

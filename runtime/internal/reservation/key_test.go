@@ -39,7 +39,7 @@ func TestOnlyOneAttemptHoldsAKey(t *testing.T) {
 	})
 }
 
-func TestAnAttemptEndsAlthoughItsClientHasLeft(t *testing.T) {
+func TestAttemptEndsAfterClientDisconnects(t *testing.T) {
 	forEachEnding(t, func(t *testing.T, n *node, end ending) {
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
@@ -54,7 +54,7 @@ func TestAnAttemptEndsAlthoughItsClientHasLeft(t *testing.T) {
 	})
 }
 
-func TestRetriesGetTheOutcomeUntilTheRetentionEnds(t *testing.T) {
+func TestRetriesGetOutcomeUntilRecordExpires(t *testing.T) {
 	onNode(t, func(t *testing.T, n *node) {
 		wantError(t, n.hold().Finalize(t.Context(), created), nil)
 		advance(retain - time.Second)
@@ -66,7 +66,7 @@ func TestRetriesGetTheOutcomeUntilTheRetentionEnds(t *testing.T) {
 	})
 }
 
-func TestExpireLeavesTheAuditForARetryAfterTheDelay(t *testing.T) {
+func TestExpireKeepsAuditAndDelaysTakeover(t *testing.T) {
 	for _, audit := range []string{"first", "new"} {
 		onNode(t, func(t *testing.T, n *node) {
 			key := n.newKey()
@@ -85,7 +85,7 @@ func TestExpireLeavesTheAuditForARetryAfterTheDelay(t *testing.T) {
 	}
 }
 
-func TestALostAttemptCannotChangeTheRecord(t *testing.T) {
+func TestLostAttemptCannotChangeRecord(t *testing.T) {
 	forEachEnding(t, func(t *testing.T, n *node, end ending) {
 		lost := n.hold()
 		advance(lease)

@@ -24,7 +24,7 @@ func TestRenewalHoldsTheKeyAcrossAShortOutage(t *testing.T) {
 	})
 }
 
-func TestRenewalNoticesATakeover(t *testing.T) {
+func TestRenewalDetectsTakeover(t *testing.T) {
 	onNode(t, func(t *testing.T, n *node) {
 		key := n.hold()
 		n.failsRenewal.Store(true)
@@ -40,7 +40,7 @@ func TestRenewalNoticesATakeover(t *testing.T) {
 	})
 }
 
-func TestTheNextPassContinuesAKeptKey(t *testing.T) {
+func TestNextPassResumesKeptKey(t *testing.T) {
 	onNode(t, func(t *testing.T, n *node) {
 		kept := n.hold().Keep(t.Context())
 		advance(3 * lease)
@@ -60,7 +60,7 @@ func TestTheNextPassContinuesAKeptKey(t *testing.T) {
 	})
 }
 
-func TestAKeptKeyIsReleasedWithoutANextPass(t *testing.T) {
+func TestKeptKeyIsReleasedWithoutNextPass(t *testing.T) {
 	onNode(t, func(t *testing.T, n *node) {
 		n.hold().Keep(t.Context()).Release()
 		n.wantState("absent")

@@ -17,7 +17,7 @@ import (
 
 const noSuchTable = `{"error":{"type":"NoSuchTableException"}}`
 
-func TestASubrequestHasTheCallerButNotTheMutation(t *testing.T) {
+func TestSubrequestInheritsCallerButNotMutation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var got *http.Request
 		s, _ := newSender(func(w http.ResponseWriter, r *http.Request) {
@@ -43,7 +43,7 @@ func TestASubrequestHasTheCallerButNotTheMutation(t *testing.T) {
 	})
 }
 
-func TestWhatAResponseProves(t *testing.T) {
+func TestResponseClassification(t *testing.T) {
 	type proof struct {
 		result                                     verdict.Read
 		isInconclusive, refusesCaller, hasTimedOut bool
@@ -75,7 +75,7 @@ func TestWhatAResponseProves(t *testing.T) {
 	}
 }
 
-func TestTheDenialOfASignedCallerProvesNothing(t *testing.T) {
+func TestDenialOfSignedRequestIsInconclusive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, _ := newSender(respond(403, ""))
 		s.HTTP.Header.Set("Authorization", "AWS4-HMAC-SHA256 x")
@@ -85,7 +85,7 @@ func TestTheDenialOfASignedCallerProvesNothing(t *testing.T) {
 	})
 }
 
-func TestGetPatientlyRepeatsOnlyQuickFailures(t *testing.T) {
+func TestGetPatientlyRetriesOnlyQuickFailures(t *testing.T) {
 	for name, c := range map[string]struct {
 		first, later http.HandlerFunc
 		want         int32
@@ -104,7 +104,7 @@ func TestGetPatientlyRepeatsOnlyQuickFailures(t *testing.T) {
 	}
 }
 
-func TestOnlyAnAcceptedCallerCausesManyDeniedSubrequests(t *testing.T) {
+func TestDeniedSubrequestsAreCappedForUnacceptedCallers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for isAccepted, want := range map[bool]int32{false: 4, true: 10} {
 			var calls atomic.Int32
@@ -118,7 +118,7 @@ func TestOnlyAnAcceptedCallerCausesManyDeniedSubrequests(t *testing.T) {
 	})
 }
 
-func TestWhereASubrequestStarts(t *testing.T) {
+func TestSubrequestEntryPoint(t *testing.T) {
 	for name, c := range map[string]struct {
 		stage        subrequest.Stage
 		inner, outer int
@@ -166,7 +166,7 @@ func TestGetNearestGoesUpThePath(t *testing.T) {
 	})
 }
 
-func TestAMissingObjectIsSoughtWithTheAdvertisedSeparator(t *testing.T) {
+func TestMissingObjectIsRetriedWithAdvertisedSeparator(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mux := http.NewServeMux()
 		mux.Handle("/", respond(404, noSuchTable))

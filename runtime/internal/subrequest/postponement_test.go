@@ -9,7 +9,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
-func TestABlockedSubrequestIsSentBetweenTwoPasses(t *testing.T) {
+func TestBlockedSubrequestIsSentBetweenPasses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var calls atomic.Int32
 		first, app := newSender(script(&calls, block, respond(200, "{}")))
@@ -32,7 +32,7 @@ func TestABlockedSubrequestIsSentBetweenTwoPasses(t *testing.T) {
 	})
 }
 
-func TestARefusedPostponementIsRemembered(t *testing.T) {
+func TestRejectedPostponementIsRemembered(t *testing.T) {
 	for _, status := range []int{401, 429} {
 		synctest.Test(t, func(t *testing.T) {
 			s, app := newSender(script(new(atomic.Int32), block, respond(status, "")))
@@ -45,7 +45,7 @@ func TestARefusedPostponementIsRemembered(t *testing.T) {
 	}
 }
 
-func TestNoPostponementIfTheRequestCannotPassAgain(t *testing.T) {
+func TestNoPostponementWithoutSecondPass(t *testing.T) {
 	for name, change := range map[string]func(*subrequest.Sender){
 		"after the handler's start":  (*subrequest.Sender).NoteHandlerStart,
 		"without an outer layer":     func(s *subrequest.Sender) { s.Stage = subrequest.NoOuterLayer },

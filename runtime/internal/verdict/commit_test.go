@@ -154,7 +154,7 @@ func TestAfterCommit(t *testing.T) {
 	})
 }
 
-func TestSuccessOfCommitNeedsNoSearch(t *testing.T) {
+func TestSuccessfulCommitSkipsSearch(t *testing.T) {
 	t.Parallel()
 	facts := CommitFacts{Status: 200, Search: func() Search {
 		t.Error("the tables are loaded after a success")
