@@ -70,7 +70,7 @@ func TestCheck(t *testing.T) {
 		"version 1, cycle": {appendCommit(20, 10, 0), table(0, snapshot(10, 5, 0), snapshot(5, 10, 0)), notYet},
 	} {
 		if got, err := commitcheck.Check([]byte(c.commit), []byte(c.metadata)); err != nil || got != c.want {
-			t.Errorf("%s: got %+v, %v, want %+v", name, got, err, c.want)
+			t.Errorf("%s: Check = %+v, %v, want %+v", name, got, err, c.want)
 		}
 	}
 }
@@ -89,7 +89,7 @@ func TestCheckPartiallyAppliedCommit(t *testing.T) {
 			{createWithRows, table(3*step, snapshot(30, 20, 3*step))}: commitcheck.Applied,
 		} {
 			if got, err := commitcheck.Check([]byte(input[0]), []byte(input[1])); err != nil || got.State != want || !got.KeepFiles {
-				t.Errorf("%s: got %+v, %v, want %v", input, got, err, want)
+				t.Errorf("Check(%s) = %+v, %v, want %v with KeepFiles", input, got, err, want)
 			}
 		}
 	}
@@ -105,7 +105,7 @@ func TestInvalidInput(t *testing.T) {
 	} {
 		got, err := commitcheck.Check([]byte(c[0]), []byte(c[1]))
 		if err == nil || !strings.Contains(err.Error(), c[2]) || got.State != commitcheck.Unknown {
-			t.Errorf("%v: got %+v, %v", c, got, err)
+			t.Errorf("Check(%s, %s) = %+v, %v, want Unknown and an error containing %q", c[0], c[1], got, err, c[2])
 		}
 	}
 }
@@ -121,7 +121,7 @@ func TestIsSafeToRepeat(t *testing.T) {
 		create:                             false,
 	} {
 		if commit, err := commitcheck.Parse([]byte(body)); err != nil || commit.IsSafeToRepeat() != want {
-			t.Errorf("%s: want %v, error %v", body, want, err)
+			t.Errorf("Parse(%s) returned error %v, want no error and IsSafeToRepeat = %v", body, err, want)
 		}
 	}
 }
@@ -147,7 +147,7 @@ func TestRandomHistories(t *testing.T) {
 				isCorrect = got.KeepFiles && len(snapshots) < 10
 			}
 			if err != nil || !isCorrect {
-				t.Fatalf("applied %v, got %+v, %v\n%s\n%s", applied, got, err, commit, snapshots)
+				t.Fatalf("Check = %+v, %v, want a result consistent with applied = %v\ncommit: %s\nsnapshots: %s", got, err, applied, commit, snapshots)
 			}
 		}
 	}

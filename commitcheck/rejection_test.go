@@ -38,11 +38,11 @@ func TestConfirmsRefusal(t *testing.T) {
 			}
 			found, err := request.Find(load)
 			if err != nil || found.ConfirmsRefusal(a) != c.want[i] {
-				t.Errorf("%s after %+v: Find gives %t, %v", name, a, found.ConfirmsRefusal(a), err)
+				t.Errorf("%s after %+v: Find(...).ConfirmsRefusal = %t, %v, want %t", name, a, found.ConfirmsRefusal(a), err, c.want[i])
 			}
 			got, err := request.ConfirmsRefusal(a, load)
 			if got != c.want[i] || err != nil {
-				t.Errorf("%s after %+v: %t, %v", name, a, got, err)
+				t.Errorf("%s after %+v: ConfirmsRefusal = %t, %v, want %t", name, a, got, err, c.want[i])
 			}
 		}
 	}
@@ -70,7 +70,7 @@ func TestStaleTableDoesNotConfirmRejection(t *testing.T) {
 			for attempts, want := range map[commitcheck.Attempts]bool{{IsConflict: true}: c.afterConflict, {MayHaveApplied: true}: c.afterDoubt} {
 				got, err := request.ConfirmsRefusal(attempts, func(commitcheck.Change) ([]byte, error) { return []byte(c.metadata), nil })
 				if got != want || err != nil {
-					t.Errorf("%s, step %d, after %+v: %t, %v", name, step, attempts, got, err)
+					t.Errorf("%s, step %d, after %+v: ConfirmsRefusal = %t, %v, want %t", name, step, attempts, got, err, want)
 				}
 			}
 		}

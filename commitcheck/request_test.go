@@ -51,7 +51,7 @@ func TestIsInEffect(t *testing.T) {
 	} {
 		for updates, want := range map[string]bool{c.inEffect: true, c.notInEffect: false} {
 			if got, err := parse(t, updates).IsInEffect([]byte(metadata)); err != nil || got != want {
-				t.Errorf("%s: got %v, %v", updates, got, err)
+				t.Errorf("IsInEffect(%s) = %v, %v, want %v", updates, got, err, want)
 			}
 		}
 	}
@@ -68,7 +68,7 @@ func TestCheckSince(t *testing.T) {
 		`"properties":{}`:                                             commitcheck.Unknown,
 	} {
 		if got, err := parse(t, setProperty).CheckSince([]byte(with(members, table(0))), time.UnixMilli(100)); err != nil || got.State != want {
-			t.Errorf("%s: got %v, %v, want %v", members, got.State, err, want)
+			t.Errorf("CheckSince with %s = %v, %v, want %v", members, got.State, err, want)
 		}
 	}
 }
@@ -106,7 +106,7 @@ func TestResolveTransaction(t *testing.T) {
 			}
 		})
 		if got != want || (err != nil) != (tables[1] == "error") {
-			t.Errorf("%s: got %+v, %v", tables, got, err)
+			t.Errorf("Resolve with tables %s = %+v, %v, want %+v and an error only if a load fails", tables, got, err, want)
 		}
 	}
 }
@@ -126,7 +126,7 @@ func TestMayRunAgain(t *testing.T) {
 		{"commitTransaction", `{"table-changes":[` + schemaIs + `]},{"identifier":{"name":"b"},"updates":[` + setProperty + `]}]}`}: false,
 	} {
 		if got := commitcheck.MayRunAgain(request[0], []byte(request[1])); got != want {
-			t.Errorf("%s: got %v", request, got)
+			t.Errorf("MayRunAgain(%s) = %v, want %v", request, got, want)
 		}
 	}
 }

@@ -56,10 +56,10 @@ func TestErrorResponses(t *testing.T) {
 						t.Errorf("Retry-After %q, want %q", retryAfter, test.retryAfter)
 					}
 					if got.Header().Get("ETag") != "" || got.Header().Get("Content-Length") != "" {
-						t.Errorf("headers %v, want none of the success response", got.Header())
+						t.Errorf("error response has headers %v, want no ETag or Content-Length", got.Header())
 					}
 					if log := server.log.String(); strings.Count(log, "level=") != 1 {
-						t.Errorf("want one line in the log:\n%s", log)
+						t.Errorf("log = %q, want exactly one line", log)
 					}
 				}
 			})
@@ -88,7 +88,7 @@ func TestWriteErrorUsesContextLogger(t *testing.T) {
 	ctx := runtime.WithLogger(t.Context(), slog.New(slog.NewTextHandler(&log, nil)))
 	runtime.WriteError(httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, http.MethodGet, "/other", nil), errors.New("disk is full"))
 	if !strings.Contains(log.String(), "disk is full") {
-		t.Errorf("the log is %q", log.String())
+		t.Errorf("WriteError logged %q, want it to contain \"disk is full\"", log.String())
 	}
 }
 
@@ -114,7 +114,7 @@ func TestOAuthErrors(t *testing.T) {
 				t.Fatal(err)
 			}
 			if got.Code != test.status || body["error"] != test.want || len(body) != 2 || strings.ContainsAny(body["error_description"], "\"\\ü") {
-				t.Errorf("%v: got %d %s, want %d %s", test.err, got.Code, got.Body, test.status, test.want)
+				t.Errorf("error %v produced %d %s, want %d %s", test.err, got.Code, got.Body, test.status, test.want)
 			}
 		}
 	})
@@ -128,7 +128,7 @@ func TestFailureMidResponseAbortsConnection(t *testing.T) {
 		failLate := func(w http.ResponseWriter, _ *http.Request) error {
 			_, _ = w.Write([]byte("half"))
 			if err := http.NewResponseController(w).Flush(); err != nil {
-				t.Errorf("flush without a key: %v", err)
+				t.Errorf("Flush without a key = %v, want nil", err)
 			}
 			return errors.New("failed")
 		}
@@ -145,7 +145,7 @@ func TestFailureMidResponseAbortsConnection(t *testing.T) {
 			func() {
 				defer func() {
 					if got, _ := recover().(error); !errors.Is(got, http.ErrAbortHandler) {
-						t.Errorf("%s: panic %v, want %v", name, got, http.ErrAbortHandler)
+						t.Errorf("%s: request panicked with %v, want %v", name, got, http.ErrAbortHandler)
 					}
 				}()
 				server.send(request{key: test.key})
@@ -181,7 +181,7 @@ func TestLogLevel(t *testing.T) {
 				})
 				server.send(request{ctx: ctx})
 				if log := server.log.String(); strings.Count(log, "level=") != 1 || !strings.Contains(log, "level="+test.want) {
-					t.Errorf("want one line with the level %s:\n%s", test.want, log)
+					t.Errorf("log = %q, want one line at level %s", log, test.want)
 				}
 			})
 		})
@@ -194,7 +194,7 @@ func TestPanicIsLoggedWithItsStack(t *testing.T) {
 		server := newServer(t, panickingHandler)
 		server.send(request{})
 		if log := server.log.String(); !strings.Contains(log, "panic: broken") || !strings.Contains(log, "server_test.go") {
-			t.Errorf("want the panic and its stack:\n%s", log)
+			t.Errorf("log = %q, want the panic and its stack", log)
 		}
 	})
 }

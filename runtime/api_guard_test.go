@@ -45,7 +45,7 @@ func TestConfigErrorNamesField(t *testing.T) {
 		} {
 			_, err := runtime.NewGuard(newMemory(t), test.cfg)
 			if err == nil || !strings.Contains(err.Error()+" ", "Config."+test.field+" ") {
-				t.Errorf("%+v: error %v, want one for %s", test.cfg, err, test.field)
+				t.Errorf("NewGuard(%+v) = %v, want an error naming %s", test.cfg, err, test.field)
 			}
 		}
 	})
@@ -57,7 +57,7 @@ func TestLifetime(t *testing.T) {
 		for configured, want := range map[time.Duration]time.Duration{0: 30 * time.Minute, time.Hour: time.Hour} {
 			server := newServer(t, nil, func(cfg *runtime.Config) { cfg.Lifetime = configured })
 			if got := server.guard.Lifetime(); got != want {
-				t.Errorf("Lifetime %s: got %s, want %s", configured, got, want)
+				t.Errorf("Lifetime() with Config.Lifetime %s = %s, want %s", configured, got, want)
 			}
 		}
 	})
@@ -69,10 +69,10 @@ func TestRetryGetsFirstResponse(t *testing.T) {
 		key := newKey()
 		server := newServer(t, func(w http.ResponseWriter, r *http.Request) error {
 			if got := runtime.Key(r.Context()); got != key {
-				t.Errorf("Key returns %q, want %q", got, key)
+				t.Errorf("Key = %q, want %q", got, key)
 			}
 			if runtime.TakenOver(r.Context()) {
-				t.Error("TakenOver is true for the first attempt")
+				t.Error("TakenOver = true on the first attempt, want false")
 			}
 			w.Header().Set("ETag", `"1"`)
 			w.Header().Set("Location", "/here")
@@ -91,16 +91,16 @@ func TestRetryGetsFirstResponse(t *testing.T) {
 			"x-jws-signature": {"e30..c2ln"}, // declared by the operation
 		}
 		if diff := cmp.Diff(want, first.Header()); diff != "" {
-			t.Errorf("headers of the first response (-want +got)\n%s", diff)
+			t.Errorf("first response headers (-want +got):\n%s", diff)
 		}
 		delete(want, "X-Trace")
 		want["Idempotency-Replayed"], want["Cache-Control"] = []string{"true"}, []string{"no-store"}
 		if diff := cmp.Diff(want, retry.Header()); diff != "" {
-			t.Errorf("headers of the replay (-want +got)\n%s", diff)
+			t.Errorf("replay headers (-want +got):\n%s", diff)
 		}
 		server.wantRuns(1)
 		if server.events.count(runtime.EventExecuted) != 1 || server.events.count(runtime.EventReplayed) != 1 {
-			t.Errorf("events %v, want one executed and one replayed", server.events.counts)
+			t.Errorf("events = %v, want one executed and one replayed", server.events.counts)
 		}
 	})
 }
@@ -112,14 +112,14 @@ func TestUnguardedRequestsAlwaysRun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var nilGuard *runtime.Guard
 		if nilGuard.Lifetime() != 0 || nilGuard.InFlight() != 0 || nilGuard.Waiting() != 0 || nilGuard.Close(t.Context()) != nil {
-			t.Error("the methods of a nil guard must return zero values")
+			t.Error("Lifetime, InFlight, Waiting or Close on a nil guard returned a nonzero value, want zero values")
 		}
 		withoutStore, err := runtime.NewGuard(nil, runtime.Config{})
 		if err != nil {
 			t.Fatal(err)
 		}
 		if got := withoutStore.Lifetime(); got != 0 {
-			t.Errorf("a guard without a store has the lifetime %s, want 0", got)
+			t.Errorf("Lifetime() without a store = %s, want 0", got)
 		}
 		server := newServer(t, nil)
 		key := newKey()
@@ -138,7 +138,7 @@ func TestUnguardedRequestsAlwaysRun(t *testing.T) {
 			router := newRouter(test.guard, func(w http.ResponseWriter, r *http.Request) error {
 				runs++
 				if got := runtime.Key(r.Context()); got != "" {
-					t.Errorf("%s: Key returns %q, want an empty string", name, got)
+					t.Errorf("%s: Key = %q, want an empty string", name, got)
 				}
 				return respondWith(204, "")(w, r)
 			})
@@ -152,7 +152,7 @@ func TestUnguardedRequestsAlwaysRun(t *testing.T) {
 			}
 		}
 		if got := server.events.storeCalls(); got != 0 {
-			t.Errorf("%d store calls, want 0", got)
+			t.Errorf("guard made %d store calls, want 0", got)
 		}
 	})
 }
@@ -164,12 +164,12 @@ func TestInvalidKey(t *testing.T) {
 		for _, values := range [][]string{{"x"}, {""}, {newKey(), newKey()}, {uuid.NewString()}} {
 			got := server.send(request{header: http.Header{keyHeader: values}}).wantError(400, "BadRequestException")
 			if !strings.Contains(got.Body.String(), keyHeader) {
-				t.Errorf("%q: message does not name the header: %s", values, got.Body)
+				t.Errorf("request with keys %q returned %s, want a message naming the header", values, got.Body)
 			}
 		}
 		server.wantRuns(0)
 		if server.events.storeCalls() != 0 || server.events.count(runtime.EventInvalidKey) != 4 {
-			t.Errorf("%d store calls, want 0; events %v, want 4 invalid keys", server.events.storeCalls(), server.events.counts)
+			t.Errorf("got %d store calls and events %v, want no calls and 4 invalid_key events", server.events.storeCalls(), server.events.counts)
 		}
 	})
 }
@@ -203,7 +203,7 @@ func TestKeyRequired(t *testing.T) {
 		for _, r := range []request{{method: http.MethodPost, path: tablesPath}, {method: http.MethodPut, path: tablePath}} {
 			got := server.send(r).wantError(400, "BadRequestException")
 			if !strings.Contains(got.Body.String(), keyHeader+" is required") {
-				t.Errorf("%s %s: %s", r.method, r.path, got.Body)
+				t.Errorf("%s %s returned %s, want a message saying that the key is required", r.method, r.path, got.Body)
 			}
 		}
 		server.wantRuns(0)
@@ -247,7 +247,7 @@ func TestAuthorize(t *testing.T) {
 			}
 		}
 		if diff := cmp.Diff(before, server.record(r.key)); diff != "" {
-			t.Errorf("the record has changed (-before +after)\n%s", diff)
+			t.Errorf("record changed (-before +after):\n%s", diff)
 		}
 		server.send(request{method: http.MethodGet, path: tablePath + "?login=missing"}).wantError(401, "NotAuthorizedException")
 		revoked = false
@@ -291,7 +291,7 @@ func TestStaleKey(t *testing.T) {
 			stale := request{key: keyWithTime(time.Now().Add(-36 * time.Minute))}
 			got := reject.send(stale).wantError(400, "BadRequestException")
 			if !strings.Contains(got.Body.String(), "PT35M") {
-				t.Errorf("message does not contain the maximum age: %s", got.Body)
+				t.Errorf("stale key returned %s, want a message containing the maximum age PT35M", got.Body)
 			}
 			reject.wantRuns(0)
 			reject.send(request{key: keyWithTime(time.Now().Add(-34 * time.Minute))}).want(200, "{}")

@@ -36,11 +36,11 @@ func TestTextKeyWithProblemDetails(t *testing.T) {
 			handler.ServeHTTP(w, r)
 			const want = `{"type":"about:blank","title":"Conflict","status":409,"detail":"Sold out"}`
 			if w.Body.String() != want || w.Header().Get("Content-Type") != op.ErrorMediaType {
-				t.Errorf("%s: %v %s", key, w.Header(), w.Body)
+				t.Errorf("request with key %s returned %v %s, want %s as %s", key, w.Header(), w.Body, want, op.ErrorMediaType)
 			}
 		}
 		if len(keys) != 2 || keys[0] != derived || keys[1] == derived {
-			t.Errorf("the handler ran with the keys %q", keys)
+			t.Errorf("handler ran with keys %q, want %q and then a different key", keys, derived)
 		}
 	})
 }

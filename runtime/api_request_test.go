@@ -45,12 +45,12 @@ func TestPathValue(t *testing.T) {
 			for _, name := range []string{"prefix", "namespace", "table"} {
 				value, ok, err := runtime.PathValue(r.Context(), name)
 				if !ok || err != nil {
-					t.Errorf("%s: PathValue(%q) returns %t, %v", test.path, name, ok, err)
+					t.Errorf("%s: PathValue(%q) = _, %t, %v, want true, nil", test.path, name, ok, err)
 				}
 				got = append(got, value)
 			}
 			if value, ok, err := runtime.PathValue(r.Context(), "other"); value != "" || ok || err != nil {
-				t.Errorf("%s: PathValue of an unknown parameter returns %q, %t, %v", test.path, value, ok, err)
+				t.Errorf("%s: PathValue(\"other\") = %q, %t, %v, want \"\", false, nil", test.path, value, ok, err)
 			}
 			return nil
 		})
@@ -59,7 +59,7 @@ func TestPathValue(t *testing.T) {
 		w := httptest.NewRecorder()
 		handler.ServeHTTP(w, r)
 		if diff := cmp.Diff(test.want, got); diff != "" {
-			t.Errorf("%s, client %q (-want +got)\n%s", test.path, test.client, diff)
+			t.Errorf("path values of %s for client %q (-want +got):\n%s", test.path, test.client, diff)
 		}
 		if test.want == nil {
 			(&response{w, t}).wantError(400, "BadRequestException")
@@ -76,7 +76,7 @@ func TestRawPathValue(t *testing.T) {
 		})
 		server.send(request{path: "/v1/namespaces/a%252E%2Eb+c/tables"}).want(200, "a%252E%2Eb%2Bc ")
 		if got := runtime.RawPathValue(t.Context(), "namespace"); got != "" {
-			t.Errorf("without a request: %q, want an empty string", got)
+			t.Errorf("RawPathValue outside a request = %q, want an empty string", got)
 		}
 	})
 }
@@ -103,14 +103,14 @@ func FuzzPathValue(f *testing.F) {
 		handler := guard.Handler(loadTable, tableTemplate, func(_ http.ResponseWriter, r *http.Request) error {
 			called = true
 			if got, ok, err := runtime.PathValue(r.Context(), "namespace"); got != want || !ok || err != nil {
-				t.Errorf("got %q, %t, %v, want %q", got, ok, err, want)
+				t.Errorf("PathValue = %q, %t, %v, want %q, true, nil", got, ok, err, want)
 			}
 			return nil
 		})
 		path := "/v1/p/namespaces/" + url.PathEscape(want) + "/tables/t"
 		handler.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, path, nil))
 		if !called {
-			t.Errorf("%s does not match", path)
+			t.Errorf("GET %s did not reach the handler", path)
 		}
 	})
 }
@@ -125,11 +125,11 @@ func TestRequestBody(t *testing.T) {
 				return err
 			}
 			if raw := runtime.RawBody(r.Context()); string(raw) != string(body) {
-				t.Errorf("RawBody returns %q, want %q", raw, body)
+				t.Errorf("RawBody = %q, want %q", raw, body)
 			}
 			if runtime.Key(r.Context()) != "" {
 				if read, err := io.ReadAll(r.Body); string(read) != string(body) || err != nil {
-					t.Errorf("r.Body contains %q, %v, want %q", read, err, body)
+					t.Errorf("ReadAll(r.Body) = %q, %v, want %q", read, err, body)
 				}
 			}
 			return respondWith(200, string(body))(w, r)
@@ -167,10 +167,10 @@ func TestRequestBody(t *testing.T) {
 					if test.status != 200 {
 						got.wantError(test.status, test.typ)
 						if key != "" && server.record(key) != nil {
-							t.Error("the refused request has a record")
+							t.Error("rejected request left a record, want none")
 						}
 					} else if got.Code != 200 {
-						t.Errorf("got %d %s, want 200", got.Code, got.Body)
+						t.Errorf("request returned %d %s, want 200", got.Code, got.Body)
 					}
 				}
 			})
@@ -205,7 +205,7 @@ func TestLargestBodyLimit(t *testing.T) {
 			for _, key := range []string{"", newKey()} {
 				const body = `{"name":"t"}`
 				if got := server.send(request{key: key, body: body}); got.Body.String() != body {
-					t.Errorf("%s, key %q: got %d %s, want the request body", name, key, got.Code, got.Body)
+					t.Errorf("%s: request with key %q returned %d %s, want the request body", name, key, got.Code, got.Body)
 				}
 			}
 		})
@@ -281,12 +281,12 @@ func TestKeyReuse(t *testing.T) {
 				} else {
 					got.wantError(422, "IdempotencyKeyReusedException")
 					if body := got.Body.String(); strings.Contains(body, "first\"") || strings.Contains(body, "alice") {
-						t.Errorf("the error contains data of the first request: %s", body)
+						t.Errorf("422 response leaks data from the first request: %s", body)
 					}
 				}
 				server.wantRuns(1)
 				if diff := cmp.Diff(before, server.record(first.key)); diff != "" {
-					t.Errorf("the record has changed (-before +after)\n%s", diff)
+					t.Errorf("record changed (-before +after):\n%s", diff)
 				}
 			})
 		})
@@ -306,7 +306,7 @@ func TestKeyReuse(t *testing.T) {
 		key := newKey()
 		server.send(request{key: key, body: test.first, header: test.header}).want(200, "{}")
 		if got := server.send(request{key: key, body: test.second, header: test.header}); got.isReplay() != test.same {
-			t.Errorf("%q, then %q: got %d, want the same request: %t", test.first, test.second, got.Code, test.same)
+			t.Errorf("body %q, then %q: retry returned %d, want replay = %t", test.first, test.second, got.Code, test.same)
 		}
 	}
 }
@@ -320,11 +320,11 @@ func TestStoredBinding(t *testing.T) {
 		server.send(request{key: key, user: "alice", path: "/v1/p/namespaces/ü%1Fx/tables?token=hidden"}).want(200, "{}")
 		binding := server.record(key).Binding
 		if want := "createTable /v1/p/namespaces/%C3%BC%1Fx/tables hash=2"; binding.Operation != want {
-			t.Errorf("operation %q, want %q", binding.Operation, want)
+			t.Errorf("Binding.Operation = %q, want %q", binding.Operation, want)
 		}
 		const hashOfAlice = "2bd806c97f0e00af1a1fc3328fa763a9269723c8db8fac4f93af71db186d6e90"
 		if got := binding.Principal.String(); got != hashOfAlice {
-			t.Errorf("principal %s, want %s", got, hashOfAlice)
+			t.Errorf("Binding.Principal = %s, want %s", got, hashOfAlice)
 		}
 	})
 }

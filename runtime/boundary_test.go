@@ -77,7 +77,7 @@ func TestVerdictPackageDoesNoIO(t *testing.T) {
 	for _, file := range files {
 		for _, path := range importsOf(file) {
 			if path != "fmt" && path != "net/http" { // for the statuses and their texts
-				t.Errorf("%s imports %s", set.File(file.Pos()).Name(), path)
+				t.Errorf("%s imports %s, want only fmt and net/http", set.File(file.Pos()).Name(), path)
 			}
 		}
 	}

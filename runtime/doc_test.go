@@ -59,7 +59,7 @@ func TestPackageDocExample(t *testing.T) {
 	example := regexp.MustCompile(`(?ms)^func serveCatalog.*?^}\n`).FindString(strings.ReplaceAll(string(source), "\r\n", "\n"))
 	indented := regexp.MustCompile(`(?m)^(.)`).ReplaceAllString(example, "\t$1")
 	if example == "" || !strings.Contains(packageDocs(t).Doc, indented) {
-		t.Errorf("the package comment lacks this example:\n%s", example)
+		t.Errorf("the package comment is missing this example:\n%s", example)
 	}
 
 	url := startExample(t) + "/v1/namespaces/sales"
@@ -86,7 +86,7 @@ func TestPackageDocExample(t *testing.T) {
 		response.Body.Close()
 		replayed := response.Header.Get("Idempotency-Replayed")
 		if response.StatusCode != step.status || replayed != step.replayed {
-			t.Errorf("got the status %d and Idempotency-Replayed %q, want %+v", response.StatusCode, replayed, step)
+			t.Errorf("request returned %d with Idempotency-Replayed %q, want %+v", response.StatusCode, replayed, step)
 		}
 	}
 }
@@ -140,7 +140,7 @@ func TestPackageDocListsAllNames(t *testing.T) {
 
 	for _, name := range names {
 		if ast.IsExported(name) && !strings.Contains(docs.Doc, "["+name+"]") {
-			t.Errorf("the package comment lacks [%s]", name)
+			t.Errorf("the package comment does not link to [%s]", name)
 		}
 	}
 }
@@ -152,7 +152,7 @@ func TestConfigDocListsAllFields(t *testing.T) {
 	words := regexp.MustCompile(`\w+`).FindAllString(types[index].Doc, -1)
 	for field := range reflect.TypeFor[runtime.Config]().Fields() {
 		if !slices.Contains(words, field.Name) {
-			t.Errorf("the comment of Config lacks %s", field.Name)
+			t.Errorf("Config's doc comment does not mention %s", field.Name)
 		}
 	}
 }

@@ -41,7 +41,7 @@ func BenchmarkGuard(b *testing.B) {
 					r.Header.Set(op.KeyHeader, key)
 				}
 				if handler.ServeHTTP(w, r); w.Code != http.StatusOK {
-					b.Fatal(w.Code, w.Body)
+					b.Fatalf("request returned %d %s, want 200", w.Code, w.Body)
 				}
 			}
 		})

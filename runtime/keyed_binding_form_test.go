@@ -102,7 +102,7 @@ func TestFormRecordsAcrossReleases(t *testing.T) {
 		server.send(formRequest(key, "one", form)).want(200, "{}")
 		binding := server.record(key).Binding
 		if suffix := " hash=2 form=" + formHash + " tenant="; binding.Request.String() != bytesHash || !strings.Contains(binding.Operation, suffix) {
-			t.Errorf("running nodes of another release do not recognise %s with the hash %s", binding.Operation, binding.Request)
+			t.Errorf("binding = %s with hash %s, want %q with hash %s, which other releases recognize", binding.Operation, binding.Request, suffix, bytesHash)
 		}
 		binding.Operation = strings.Replace(binding.Operation, " form="+formHash, "", 1)
 		key = insertRecord(t, server.store, binding, true)

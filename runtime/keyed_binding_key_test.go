@@ -47,21 +47,21 @@ func TestParseKey(t *testing.T) {
 			key, err := parseKey("Idempotency-Key", values, anyVersion)
 			var e *Error
 			if key != "" || !errors.As(err, &e) || e.Status != http.StatusBadRequest || !strings.HasPrefix(e.Message, "Idempotency-Key ") {
-				t.Errorf("%s, any version %t: got %q, %v, want a 400 that names the header", name, anyVersion, key, err)
+				t.Errorf("%s, anyVersion %t: parseKey = %q, %v, want a 400 that names the header", name, anyVersion, key, err)
 			}
 		}
 	}
 	for _, digit := range "0123456789abcdefABCDEF" {
 		version := validKey[:14] + string(digit) + validKey[15:]
 		if _, err := parseKey("Idempotency-Key", []string{version}, false); (err == nil) != (digit == '7') {
-			t.Errorf("version %c: %v", digit, err)
+			t.Errorf("parseKey with version %c = %v, want success only for version 7", digit, err)
 		}
 		if _, err := parseKey("Idempotency-Key", []string{version}, true); err != nil {
-			t.Errorf("version %c, any version allowed: %v", digit, err)
+			t.Errorf("parseKey with version %c and anyVersion = %v, want nil", digit, err)
 		}
 		variant := validKey[:19] + string(digit) + validKey[20:]
 		if _, err := parseKey("Idempotency-Key", []string{variant}, false); (err == nil) != strings.ContainsRune("89abAB", digit) {
-			t.Errorf("variant %c: %v", digit, err)
+			t.Errorf("parseKey with variant %c = %v, want success only for 8, 9, a and b", digit, err)
 		}
 	}
 }

@@ -85,7 +85,7 @@ func TestRecordsAcrossReleases(t *testing.T) {
 				server.send(r).want(200, "{}")
 				binding := server.record(r.key).Binding
 				if got := binding.Request.String(); got != test.v2 {
-					t.Errorf("%.40s: hash %s, which running nodes of an earlier release do not recognise", r.body, got)
+					t.Errorf("request hash of %.40s = %s, want %s, which earlier releases recognize", r.body, got, test.v2)
 				}
 				binding.Operation = strings.TrimSuffix(binding.Operation, " hash=2")
 				for _, hash := range []string{test.v2, test.v1} {

@@ -39,7 +39,7 @@ func TestRetryAfterCrash(t *testing.T) {
 				runAndCrash(t, s, r)
 				server := newServerWithStore(t, s, func(w http.ResponseWriter, r *http.Request) error {
 					if !runtime.TakenOver(r.Context()) {
-						t.Errorf("%s: TakenOver returns false", mode)
+						t.Errorf("%s: TakenOver = false, want true", mode)
 					}
 					writeRow(r.Context(), "t", "1")
 					if test.status == 200 {
@@ -56,7 +56,7 @@ func TestRetryAfterCrash(t *testing.T) {
 					for range 2 {
 						server.send(r).wantError(test.want, test.typ)
 						if server.isRecorded(r.key) || s.row("t") != "" {
-							t.Errorf("%s: status %d is recorded, or its changes are", mode, test.status)
+							t.Errorf("%s: status %d left a stored outcome or a row, want neither", mode, test.status)
 						}
 					}
 					server.setHandler(respondWith(200, "{}"))
@@ -108,7 +108,7 @@ func TestReconcile(t *testing.T) {
 				server := newServer(t, failWith(errors.New("connection closed during the commit")), func(cfg *runtime.Config) {
 					cfg.Reconcile = func(ctx context.Context, r *runtime.Request) (runtime.ReconcileResult, any, error) {
 						if body, err := r.Body(); r.Operation != updateTable || string(body) != `{"name":"t"}` || err != nil {
-							t.Errorf("hook is called with %s %q, %v", r.Operation.ID, body, err)
+							t.Errorf("Reconcile was called with %s %q, %v, want updateTable and the request's body", r.Operation.ID, body, err)
 						}
 						if test.results == nil {
 							panic(plannedPanic)
@@ -124,17 +124,17 @@ func TestReconcile(t *testing.T) {
 				server.setHandler(test.handler)
 				got := server.send(r)
 				if got.Code != test.status || !strings.Contains(got.Body.String(), test.body) {
-					t.Errorf("got %d %s, want %d %s", got.Code, got.Body, test.status, test.body)
+					t.Errorf("retry returned %d %s, want %d %s", got.Code, got.Body, test.status, test.body)
 				}
 				if etag := got.Header()["ETag"]; (len(etag) == 1) != (test.body == "hook") {
-					t.Errorf("ETag %q; only a response of the hook has one", etag)
+					t.Errorf("ETag = %q, want one only on a response from Reconcile", etag)
 				}
 				if calls != len(test.results) {
-					t.Errorf("hook was called %d times, want %d", calls, len(test.results))
+					t.Errorf("Reconcile was called %d times, want %d", calls, len(test.results))
 				}
 				server.wantRuns(1 + test.runs)
 				if recorded := server.isRecorded(r.key); recorded != test.recorded {
-					t.Errorf("recorded: %t, want %t", recorded, test.recorded)
+					t.Errorf("outcome recorded = %t, want %t", recorded, test.recorded)
 				}
 			})
 		})
@@ -181,7 +181,7 @@ func TestLeaseLost(t *testing.T) {
 				server1.send(r).wantReplay(200, `{"server":2}`)
 				server2.send(r).wantReplay(200, `{"server":2}`)
 				if got := server1.events.count(runtime.EventLeaseLost); got != 1 {
-					t.Errorf("status %d: %d events lease_lost, want 1", test.status, got)
+					t.Errorf("status %d: got %d lease_lost events, want 1", test.status, got)
 				}
 			})
 		}

@@ -26,7 +26,7 @@ func TestReconcileDoesNotAllowDuplicateCreate(t *testing.T) {
 		sleep(30 * time.Second)
 		server.send(create).wantError(500, runtime.TypeStateUnknown)
 		if catalog.runs > 0 {
-			t.Error("the creation has run again")
+			t.Errorf("retry ran the create handler %d times, want 0", catalog.runs)
 		}
 	})
 }
@@ -52,7 +52,7 @@ func TestSilentRerunOfUnverifiedDropIsUnknown(t *testing.T) {
 		server.send(drop).want(500, "{}")
 		server.send(drop).wantError(500, runtime.TypeStateUnknown)
 		if server.isRecorded(drop.key) {
-			t.Error("the silence is stored as a success")
+			t.Error("the handler's empty response was stored as a success, want no stored outcome")
 		}
 	})
 }

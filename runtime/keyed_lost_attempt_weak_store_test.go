@@ -66,7 +66,7 @@ func TestWeakStoreDoesNotDuplicateCreate(t *testing.T) {
 					server.send(create).wantError(500, runtime.TypeStateUnknown)
 				}
 				if catalog.runs > 0 {
-					t.Errorf("%s, crash %t: the creation has run again", name, crashes)
+					t.Errorf("%s, crash %t: retries ran the create handler %d times, want 0", name, crashes, catalog.runs)
 				}
 			})
 		}
@@ -89,7 +89,7 @@ func TestUnrequestedTakeoverLeavesNoFalseEvidence(t *testing.T) {
 		weak.claim = nil
 		server.send(drop).wantError(500, runtime.TypeStateUnknown)
 		if catalog.runs > 0 {
-			t.Error("the retry has dropped the new table")
+			t.Errorf("retries ran the drop handler %d times on the new table, want 0", catalog.runs)
 		}
 	})
 }

@@ -18,7 +18,7 @@ func TestCompressionDoesNotShareChannels(t *testing.T) {
 			server.send(r).want(200, body)
 			server.send(r).wantReplay(200, body)
 			if got := server.record(r.key).Outcome.Kind; got != store.KindZstd {
-				t.Errorf("a body of %d bytes is stored as %s", size, got)
+				t.Errorf("body of %d bytes was stored as %s, want %s", size, got, store.KindZstd)
 			}
 		})
 	}

@@ -26,7 +26,7 @@ func TestSecretsAreNotStored(t *testing.T) {
 		r := request{key: newKey()}
 		server.send(r).want(200, body)
 		if got := string(server.record(r.key).Outcome.Payload); got != stored {
-			t.Errorf("stored %s, want %s", got, stored)
+			t.Errorf("stored body = %s, want %s", got, stored)
 		}
 		server.send(r).wantReplay(200, stored)
 	})
@@ -95,7 +95,7 @@ func TestRemoveSecrets(t *testing.T) {
 					t.Errorf("stored body (-want +got)\n%s", diff)
 				}
 				if omitted := outcome.Kind == store.KindOmitted; omitted != (test.stored == "") {
-					t.Errorf("kind %q", outcome.Kind)
+					t.Errorf("outcome kind = %q, want omitted = %t", outcome.Kind, !omitted)
 				}
 			})
 		})
@@ -113,7 +113,7 @@ func TestSignedLocationIsNotStored(t *testing.T) {
 			r := request{key: newKey()}
 			server.send(r).want(200, `{}`)
 			if got := server.record(r.key).Outcome.Header.Get("Location"); got != stored {
-				t.Errorf("stored %q, want %q", got, stored)
+				t.Errorf("stored Location = %q, want %q", got, stored)
 			}
 		}
 	})
@@ -169,11 +169,11 @@ func TestReplayRenewsNewKindsOfCredentials(t *testing.T) {
 					body := strings.ReplaceAll(test.body, "vended-N", credential)
 					current.Store(body)
 					if got := server.send(r); got.Code != 200 || got.Body.String() != body {
-						t.Errorf("%d %s, want %s", got.Code, got.Body, body)
+						t.Errorf("request returned %d %s, want 200 %s", got.Code, got.Body, body)
 					}
 				}
 				if stored := string(server.record(r.key).Outcome.Payload); strings.Contains(stored, "vended") {
-					t.Errorf("stored %s", stored)
+					t.Errorf("stored body = %s, want no vended credentials", stored)
 				}
 			})
 		})
@@ -202,7 +202,7 @@ func TestSecretSettings(t *testing.T) {
 			server.send(request{key: key})
 			stored := strings.Contains(string(server.record(key).Outcome.Payload), name)
 			if want := slices.Contains(public, name); stored != want {
-				t.Errorf("%s is stored: %t, want %t", name, stored, want)
+				t.Errorf("%s stored = %t, want %t", name, stored, want)
 			}
 		}
 	})
@@ -224,7 +224,7 @@ func TestStoredFields(t *testing.T) {
 		r := request{path: op.Path, key: newKey()}
 		server.send(r)
 		if location := server.send(r).wantReplay(200, "{"+kept).Header().Get("Location"); location != "https://w/a?sig=x" {
-			t.Errorf("the replay has the location %q", location)
+			t.Errorf("replay's Location = %q, want https://w/a?sig=x", location)
 		}
 	})
 }

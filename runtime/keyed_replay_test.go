@@ -65,14 +65,14 @@ func TestOutcomes(t *testing.T) {
 				r := request{key: newKey()}
 				first := server.send(r)
 				if first.Code != test.status || server.events.count(test.want) != 1 {
-					t.Errorf("got %d %s, events %v, want %d, %s", first.Code, first.Body, server.events.counts, test.status, test.want)
+					t.Errorf("request returned %d %s with events %v, want %d with one %s event", first.Code, first.Body, server.events.counts, test.status, test.want)
 				}
 				if test.typ != "" {
 					first.wantType(test.typ)
 				}
 				record := server.record(r.key)
 				if server.isRecorded(r.key) != (test.want == executed) || (record == nil) != (test.want == released) {
-					t.Errorf("record %+v does not fit %s", record, test.want)
+					t.Errorf("record = %+v, want one that matches event %s", record, test.want)
 				}
 				server.setHandler(respondWith(200, `{"attempt":2}`))
 				if test.want == executed {
@@ -81,7 +81,7 @@ func TestOutcomes(t *testing.T) {
 				}
 				server.send(r).want(200, `{"attempt":2}`)
 				if got := server.events.count(runtime.EventTakenOver) == 1; got != (test.want == unknown) {
-					t.Errorf("taken over: %t, want %t", got, !got)
+					t.Errorf("key taken over = %t, want %t", got, !got)
 				}
 			})
 		})
@@ -117,12 +117,12 @@ func TestReplayedBodies(t *testing.T) {
 				if test.kind != store.KindOmitted {
 					server.send(r).wantReplay(200, test.body)
 				} else if got := server.send(r).wantError(500, runtime.TypeStateUnknown); !strings.Contains(got.Body.String(), "too large to store") {
-					t.Errorf("message does not contain the reason: %s", got.Body)
+					t.Errorf("retry returned %s, want a message containing \"too large to store\"", got.Body)
 				}
 				server.wantRuns(1)
 				outcome := server.record(r.key).Outcome
 				if outcome.Kind != test.kind || test.kind != store.KindBody && len(outcome.Payload) > 1000 {
-					t.Errorf("stored as %q with %d bytes, want %q", outcome.Kind, len(outcome.Payload), test.kind)
+					t.Errorf("outcome was stored as %q with %d bytes, want %q", outcome.Kind, len(outcome.Payload), test.kind)
 				}
 			})
 		})
@@ -141,7 +141,7 @@ func TestReplayWithoutBody(t *testing.T) {
 		r := request{method: http.MethodDelete, path: tablePath, key: newKey()}
 		for _, got := range []*response{server.send(r).want(204, ""), server.send(r).wantReplay(204, "")} {
 			if _, ok := got.Header()["Content-Type"]; ok {
-				t.Errorf("headers %v, want no Content-Type", got.Header())
+				t.Errorf("response headers = %v, want no Content-Type", got.Header())
 			}
 		}
 	})
@@ -174,12 +174,12 @@ func TestDamagedRecords(t *testing.T) {
 				server.send(r).want(200, "{}")
 				got := server.send(r).wantError(500, "InternalServerException")
 				if !strings.Contains(got.Body.String(), "will not be executed again") {
-					t.Errorf("message does not say that the request did not run: %s", got.Body)
+					t.Errorf("retry returned %s, want a message containing \"will not be executed again\"", got.Body)
 				}
 				server.wantRuns(1)
 				log := server.log.String()
 				if strings.Count(log, "level=ERROR") != 1 || !strings.Contains(log, "key="+r.key+" rule=record-unusable") {
-					t.Errorf("want one error with the whole key and the rule:\n%s", log)
+					t.Errorf("log = %q, want one error with the full key and the rule", log)
 				}
 			})
 		})
@@ -230,11 +230,11 @@ func TestSummary(t *testing.T) {
 		r := request{path: tablePath, key: newKey()}
 		server.send(r).want(200, `"first"`)
 		if outcome := server.record(r.key).Outcome; outcome.Kind != store.KindSummary || string(outcome.Payload) != "s3://warehouse/1.json" {
-			t.Errorf("stored %q %q, want the summary", outcome.Kind, outcome.Payload)
+			t.Errorf("stored outcome = %q %q, want the summary", outcome.Kind, outcome.Payload)
 		}
 		got := server.send(r).wantReplay(200, "\"updateTable s3://warehouse/1.json\"\n")
 		if etag := got.Header()["ETag"]; len(etag) != 1 || etag[0] != `"new"` {
-			t.Errorf("ETag %q, want the one of Config.Replay", etag)
+			t.Errorf("ETag = %q, want the one set by Config.Replay", etag)
 		}
 
 		server.setHandler(func(_ http.ResponseWriter, r *http.Request) error {
@@ -257,23 +257,23 @@ func TestDeferBody(t *testing.T) {
 		server = newServer(t, func(w http.ResponseWriter, request *http.Request) error {
 			encode := func() ([]byte, error) {
 				if server.record(r.key).Outcome == nil {
-					t.Error("the body is encoded before the record is stored")
+					t.Error("body was encoded before the record was stored, want it encoded afterward")
 				}
 				return []byte("{}"), nil
 			}
 			if runtime.DeferBody(w, request, encode) {
-				t.Error("the body is deferred although the guard stores it")
+				t.Error("DeferBody = true for a body that the guard stores, want false")
 			}
 			runtime.Summarize(request.Context(), []byte("summary"))
 			if !runtime.DeferBody(w, request, encode) {
-				t.Error("the body is not deferred")
+				t.Error("DeferBody = false after Summarize, want true")
 			}
 			runtime.WriteResponse(w, request, "application/json", nil)
 			return nil
 		})
 		got := server.send(r).want(200, "{}")
 		if mediaType := got.Header().Get("Content-Type"); mediaType != "application/json" {
-			t.Errorf("Content-Type %q", mediaType)
+			t.Errorf("Content-Type = %q, want application/json", mediaType)
 		}
 	})
 }
@@ -327,7 +327,7 @@ func TestClientDisconnects(t *testing.T) {
 			disconnect()
 			select {
 			case <-r.Context().Done():
-				t.Errorf("context of the handler: %v", r.Context().Err())
+				t.Errorf("handler's context ended with %v, want it to outlive the disconnect", r.Context().Err())
 			case <-time.After(time.Second):
 			}
 			return respondWith(202, "{}")(w, r)
@@ -354,7 +354,7 @@ func TestResponseIsSentAfterRecord(t *testing.T) {
 		server.http.ServeHTTP(w, request{key: newKey()}.http())
 		(&response{w, t}).want(200, "{}")
 		if got := s.finalizes.Load(); got != 1 {
-			t.Errorf("%d calls of Finalize, want 1", got)
+			t.Errorf("Finalize was called %d times, want 1", got)
 		}
 	})
 }
@@ -365,12 +365,12 @@ func TestResponseIsBuffered(t *testing.T) {
 		server := newServer(t, func(w http.ResponseWriter, _ *http.Request) error {
 			controller := http.NewResponseController(w)
 			if _, _, err := controller.Hijack(); err == nil {
-				t.Error("the handler can hijack the connection")
+				t.Error("Hijack succeeded, want an error")
 			}
 			w.WriteHeader(http.StatusEarlyHints) // ignored
 			w.WriteHeader(http.StatusNoContent)
 			if _, err := w.Write([]byte("x")); !errors.Is(err, http.ErrBodyNotAllowed) {
-				t.Errorf("writing a body after status 204 returns %v, want %v", err, http.ErrBodyNotAllowed)
+				t.Errorf("Write after status 204 = %v, want %v", err, http.ErrBodyNotAllowed)
 			}
 			return controller.Flush()
 		})

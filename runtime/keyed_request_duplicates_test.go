@@ -23,7 +23,7 @@ func TestConcurrentDuplicates(t *testing.T) {
 			replays := 0
 			for _, got := range server.sendConcurrently(16, request{key: newKey()}) {
 				if got.Code != 200 || got.Body.String() != "{}" {
-					t.Errorf("got %d %s, want 200 {}", got.Code, got.Body)
+					t.Errorf("duplicate returned %d %s, want 200 {}", got.Code, got.Body)
 				}
 				if got.isReplay() {
 					replays++
@@ -31,7 +31,7 @@ func TestConcurrentDuplicates(t *testing.T) {
 			}
 			server.wantRuns(1)
 			if got := server.events.storeCalls(); replays != 15 || got != storeCalls {
-				t.Errorf("%s: %d replays and %d store calls, want 15 and %d", mode, replays, got, storeCalls)
+				t.Errorf("%s: got %d replays and %d store calls, want 15 and %d", mode, replays, got, storeCalls)
 			}
 		})
 	}
@@ -95,17 +95,17 @@ func TestDuplicateOfRunningRequest(t *testing.T) {
 			start := time.Now()
 			got := server.send(r).wantError(test.status, "IdempotencyKeyInProgressException")
 			if waited := time.Since(start); waited != 2*time.Second {
-				t.Errorf("waited %s, want the default of 2s", waited)
+				t.Errorf("duplicate waited %s, want the default of 2s", waited)
 			}
 			if retryAfter := got.Header().Get("Retry-After"); retryAfter != test.retryAfter {
-				t.Errorf("%+v: Retry-After %q", test, retryAfter)
+				t.Errorf("%+v: Retry-After = %q, want %q", test, retryAfter, test.retryAfter)
 			}
 			release()
 			(<-first).want(200, "{}")
 			server.send(r).wantReplay(200, "{}")
 			server.wantRuns(1)
 			if server.events.count(runtime.EventInProgress) != 1 || server.events.count(runtime.EventWaited) != 1 {
-				t.Errorf("events %v, want one in_progress and one waited", server.events.counts)
+				t.Errorf("events = %v, want one in_progress and one waited", server.events.counts)
 			}
 		})
 	}
@@ -124,7 +124,7 @@ func TestKeyReuseWhileRunning(t *testing.T) {
 		server.send(request{key: key, body: `{"name":"other"}`}).wantError(422, runtime.TypeKeyReused)
 		server.send(request{key: key, user: "eve"}).wantError(422, runtime.TypeKeyReused)
 		if waited := time.Since(start); waited != 0 {
-			t.Errorf("waited %s, want 0s", waited)
+			t.Errorf("requests that reuse the key waited %s, want 0s", waited)
 		}
 		release()
 		(<-first).want(200, "{}")
@@ -151,7 +151,7 @@ func TestConcurrentRetries(t *testing.T) {
 		}
 		(<-other).wantError(422, runtime.TypeKeyReused)
 		if extra, waited := slow.reserves.Load()-calls, time.Since(start); extra != 2 || waited != time.Second {
-			t.Errorf("%d store calls in %s, want 2 in 1s", extra, waited)
+			t.Errorf("retries made %d Reserve calls in %s, want 2 in 1s", extra, waited)
 		}
 	})
 }
@@ -170,13 +170,13 @@ func TestMaxWaiters(t *testing.T) {
 		synctest.Wait()
 		start := time.Now()
 		if server.guard.Waiting() != 2 || server.guard.InFlight() != 3 {
-			t.Errorf("Waiting %d, InFlight %d, want 2 and 3", server.guard.Waiting(), server.guard.InFlight())
+			t.Errorf("Waiting = %d, InFlight = %d, want 2 and 3", server.guard.Waiting(), server.guard.InFlight())
 		}
 		server.send(r).wantError(503, runtime.TypeInProgress)
 		server.setHandler(respondWith(200, "{}"))
 		server.send(request{key: newKey()}).want(200, "{}")
 		if waited := time.Since(start); waited != 0 {
-			t.Errorf("waited %s, want 0s", waited)
+			t.Errorf("requests waited %s with the queue full, want 0s", waited)
 		}
 		for _, duplicate := range waiting {
 			(<-duplicate).wantError(503, runtime.TypeInProgress)
@@ -199,7 +199,7 @@ func TestWaitEndsWhenClientDisconnects(t *testing.T) {
 		start := time.Now()
 		server.send(request{key: r.key, ctx: ctx})
 		if waited := time.Since(start); waited != 300*time.Millisecond {
-			t.Errorf("waited %s, want 300ms", waited)
+			t.Errorf("duplicate waited %s, want 300ms", waited)
 		}
 		release()
 		(<-first).want(200, "{}")
@@ -222,7 +222,7 @@ func TestDuplicatesOnAnotherNode(t *testing.T) {
 		go func() { duplicates <- server2.sendConcurrently(50, r) }()
 		sleep(1900 * time.Millisecond) // they wait for 2 seconds
 		if calls := server2.events.storeCalls(); calls < 8 || calls > 25 {
-			t.Errorf("%d store calls for 50 duplicates, want 8 to 25", calls)
+			t.Errorf("50 duplicates made %d store calls, want 8 to 25", calls)
 		}
 		for _, got := range <-duplicates {
 			got.wantError(503, runtime.TypeInProgress)

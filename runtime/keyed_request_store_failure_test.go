@@ -33,7 +33,7 @@ func TestReserveFails(t *testing.T) {
 			faulty := &faultyStore{Store: newMemory(t), reserve: failFirst(1, fmt.Errorf("reserve: %w", test.err), false)}
 			server := newServerWithStore(t, faulty, func(w http.ResponseWriter, r *http.Request) error {
 				if key := runtime.Key(r.Context()); key != "" {
-					t.Errorf("Key returns %q for a request without a record", key)
+					t.Errorf("Key = %q for a request without a record, want an empty string", key)
 				}
 				return respondWith(200, "{}")(w, r)
 			}, func(cfg *runtime.Config) { cfg.OnStoreError = test.setting })
@@ -45,10 +45,10 @@ func TestReserveFails(t *testing.T) {
 			}
 			got.wantError(503, "ServiceUnavailableException")
 			if body := got.Body.String(); !strings.Contains(body, test.message) || strings.Contains(body, "refused") {
-				t.Errorf("%v: got %s, want %q without the cause", test.err, body, test.message)
+				t.Errorf("Reserve error %v produced %s, want %q without the cause", test.err, body, test.message)
 			}
 			if retryAfter := got.Header().Get("Retry-After"); retryAfter != "1" {
-				t.Errorf("Retry-After %q, want 1", retryAfter)
+				t.Errorf("Retry-After = %q, want 1", retryAfter)
 			}
 		}
 	})
@@ -83,7 +83,7 @@ func TestReserveTimesOut(t *testing.T) {
 			server.wantRuns(0)
 			sleep(time.Second)
 			if got := server.send(r).wantType(test.retryType); got.Code != test.retryStatus {
-				t.Errorf("%+v: retry got %d %s", test, got.Code, got.Body)
+				t.Errorf("%+v: retry returned %d %s, want %d", test, got.Code, got.Body, test.retryStatus)
 			}
 			server.wantRuns(1)
 		})
@@ -133,10 +133,10 @@ func TestFinalizeFailsPermanently(t *testing.T) {
 			server.send(request{key: newKey()}).want(200, "{}")
 			sleep(5 * time.Second)
 			if n := server.guard.InFlight(); n != 0 || faulty.finalizes.Load() != 2 {
-				t.Errorf("%v: InFlight %d after %d calls, want 0 after 2", err, n, faulty.finalizes.Load())
+				t.Errorf("%v: InFlight = %d after %d Finalize calls, want 0 after 2", err, n, faulty.finalizes.Load())
 			}
 			if log := server.log.String(); !strings.Contains(log, "outcome could not be stored") {
-				t.Errorf("want an error in the log:\n%s", log)
+				t.Errorf("log = %q, want \"outcome could not be stored\"", log)
 			}
 		})
 	}
@@ -186,7 +186,7 @@ func TestLeaseIsRenewed(t *testing.T) {
 		renewals := faulty.renews.Load()
 		sleep(time.Minute)
 		if more := faulty.renews.Load() - renewals; more != 0 {
-			t.Errorf("%d renewals after the end of the request, want 0", more)
+			t.Errorf("lease was renewed %d times after the request ended, want 0", more)
 		}
 	})
 }
@@ -205,7 +205,7 @@ func TestExecutionTimeout(t *testing.T) {
 			t.Errorf("handler ran for %s, want the default of 1m", elapsed)
 		}
 		if server.isRecorded(r.key) {
-			t.Error("the unknown outcome is recorded")
+			t.Error("unknown outcome was stored, want no stored outcome")
 		}
 	})
 }
@@ -237,7 +237,7 @@ func TestClose(t *testing.T) {
 		}
 		release()
 		if err := <-closed; err != nil {
-			t.Errorf("close: %v", err)
+			t.Errorf("Close = %v, want nil", err)
 		}
 		(<-first).want(200, "{}")
 		server.wantRuns(1)

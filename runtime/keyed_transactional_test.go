@@ -43,7 +43,7 @@ func TestTransaction(t *testing.T) {
 					s := newTransactionalStore(t)
 					server := newServerWithStore(t, s, func(w http.ResponseWriter, r *http.Request) error {
 						if got := inTransaction(r.Context()); got == isReadOnly {
-							t.Errorf("handler runs in a transaction: %t", got)
+							t.Errorf("handler ran in a transaction = %t, want %t", got, !got)
 						}
 						writeRow(r.Context(), "t", "1")
 						return test.handler(w, r)
@@ -51,13 +51,13 @@ func TestTransaction(t *testing.T) {
 					r := request{path: path, key: newKey()}
 					first := server.send(r)
 					if first.Code != test.status {
-						t.Errorf("got %d %s, want %d", first.Code, first.Body, test.status)
+						t.Errorf("request returned %d %s, want %d", first.Code, first.Body, test.status)
 					}
 					if test.status == 500 {
 						first.wantType(map[string]string{tablePath: runtime.TypeStateUnknown, tablesPath: "InternalServerException"}[path])
 					}
 					if changed := s.row("t") != ""; changed != (test.changed && !isReadOnly) {
-						t.Errorf("row is written: %t", changed)
+						t.Errorf("row written = %t, want %t", changed, !changed)
 					}
 					server.setHandler(respondWith(200, `{"attempt":2}`))
 					if test.recorded {
@@ -66,7 +66,7 @@ func TestTransaction(t *testing.T) {
 						server.send(r).want(200, `{"attempt":2}`)
 					}
 					if got := server.events.count(runtime.EventTakenOver); got != 0 {
-						t.Errorf("%d events taken_over, want 0", got)
+						t.Errorf("got %d taken_over events, want 0", got)
 					}
 				})
 			})
@@ -111,7 +111,7 @@ func TestConcurrentTransactions(t *testing.T) {
 					got.wantError(test.status, runtime.TypeKeyReused)
 				}
 				if got := s.row("t"); got != "" {
-					t.Errorf("row %q of the second server was not rolled back", got)
+					t.Errorf("second server's row = %q, want it rolled back", got)
 				}
 			})
 		})
@@ -140,14 +140,14 @@ func TestTransactionIsRetriedAfterDeadlock(t *testing.T) {
 		})
 		r := request{key: newKey()}
 		if got := server.send(r).want(200, `{"run":3}`); got.Header().Get("Location") != "" {
-			t.Errorf("headers %v, want none of the first run", got.Header())
+			t.Errorf("response headers = %v, want none from the first run", got.Header())
 		}
 		server.send(r).wantReplay(200, `{"run":3}`)
 		if len(s.rows) != 1 || s.row("run 3") == "" {
-			t.Errorf("rows %v, want only the one of the third run", s.rows)
+			t.Errorf("rows = %v, want only the third run's", s.rows)
 		}
 		if log := server.log.String(); strings.Contains(log, "level=ERROR") || !strings.Contains(log, "could not serialize access") {
-			t.Errorf("want the error of the second run at the debug level:\n%s", log)
+			t.Errorf("log = %q, want the second run's error at debug level", log)
 		}
 	})
 }
@@ -209,7 +209,7 @@ func TestTransactionBypass(t *testing.T) {
 		s := newTransactionalStore(t)
 		server := newServerWithStore(t, s, func(w http.ResponseWriter, r *http.Request) error {
 			if key := runtime.Key(r.Context()); (key == "") == inTransaction(r.Context()) {
-				t.Errorf("Key returns %q, want a key only in a transaction", key)
+				t.Errorf("Key = %q, want a key only in a transaction", key)
 			}
 			return respondWith(200, "{}")(w, r)
 		}, withMode(runtime.ModeTransactional),

@@ -56,7 +56,7 @@ func TestStaleTableDoesNotProveConflict(t *testing.T) {
 				o.wantReport(commit, status, rule, event)
 				catalog.table = chainUpTo(3)
 				if got := o.send(commit); got.Code != 200 {
-					t.Errorf("after the replica has caught up: got %d %s", got.Code, got.Body)
+					t.Errorf("retry after the replica caught up returned %d %s, want 200", got.Code, got.Body)
 				}
 			})
 		}
@@ -131,7 +131,7 @@ func TestPurgeAfterFailedRead(t *testing.T) {
 			sleep(3 * time.Second)
 			catalog.status, catalog.readStatus = 204, c.readStatus
 			if got := o.send(drop); got.Code != c.want || (catalog.runs == 2) != (c.want == 204) {
-				t.Errorf("%s: got %d %s after %d runs, want %d", name, got.Code, got.Body, catalog.runs, c.want)
+				t.Errorf("%s: retry returned %d %s after %d runs, want %d", name, got.Code, got.Body, catalog.runs, c.want)
 			}
 		})
 	}

@@ -71,13 +71,13 @@ func TestTransactionOfAbandonedRequest(t *testing.T) {
 				o.wantReport(duckDB, 503, "abandoned", event)
 			}
 			if s.row("t") != "" {
-				t.Error("a request is applied although its client may have deleted its files")
+				t.Error("abandoned request was applied, want a rollback because its client may have deleted its files")
 			}
 			key := newKey()
 			o.send(impatient(key))
 			o.send(request{path: tablePath, key: key}).wantReplay(200, "{}")
 			if s.row("t") == "" {
-				t.Error("the request with a key is not applied")
+				t.Error("keyed request wrote no row, want it applied")
 			}
 			if !disconnects { // the client may still wait after a deadline
 				o.send(impatient("")).want(200, "{}")
@@ -128,7 +128,7 @@ func TestTransactionKeepsKeyAfterTimeoutHandler(t *testing.T) {
 		first, second := newNode(), newNode()
 		r := request{method: http.MethodDelete, path: tablePath + "?purgeRequested=true", key: newKey()}
 		if got := first.send(r); got.Code != 503 {
-			t.Errorf("got %d %s, want the 503 of the middleware", got.Code, got.Body)
+			t.Errorf("request returned %d %s, want the timeout middleware's 503", got.Code, got.Body)
 		}
 		sleep(20 * time.Second)
 		first.send(r).wantType(runtime.TypeInProgress)
@@ -153,7 +153,7 @@ func TestConflictAfterDeadline(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
 			if got := server.send(request{path: tablePath, ctx: ctx}); got.Code != want {
-				t.Errorf("mode %v: got %d %s, want %d", mode, got.Code, got.Body, want)
+				t.Errorf("mode %v: commit returned %d %s, want %d", mode, got.Code, got.Body, want)
 			}
 		})
 	}

@@ -45,10 +45,10 @@ func TestRejectedRetry(t *testing.T) {
 			test.retry.key, refusal, s.loadErr = test.first.key, errors.New("private"), test.loadErr
 			typ := map[int]string{403: "ForbiddenException", 500: runtime.TypeStateUnknown}[test.want]
 			if got := server.send(test.retry).wantType(typ); got.Code != test.want || strings.Contains(got.Body.String(), "private") {
-				t.Errorf("%s: got %d %s, want %d", name, got.Code, got.Body, test.want)
+				t.Errorf("%s: retry returned %d %s, want %d without the private cause", name, got.Code, got.Body, test.want)
 			}
 			if log := server.lines.String(); test.loadErr != nil && !strings.Contains(log, test.loadErr.Error()) {
-				t.Errorf("%s: the log lacks the error of the store:\n%s", name, log)
+				t.Errorf("%s: log = %q, want it to contain the store's error", name, log)
 			}
 			server.wantRuns(1)
 		}

@@ -82,7 +82,7 @@ func TestEachLoggedRuleHasNextStep(t *testing.T) {
 	}
 	names := loggedRules(t)
 	if len(names) == 0 {
-		t.Fatal("the code has no rules")
+		t.Fatal("found no rules in the source, want at least one")
 	}
 	for _, name := range slices.Sorted(maps.Keys(names)) {
 		if !documented[name] {
@@ -91,7 +91,7 @@ func TestEachLoggedRuleHasNextStep(t *testing.T) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(documented)) {
 		if !names[name] {
-			t.Errorf("%s has the rule %s, which the log cannot show", path, name)
+			t.Errorf("%s documents rule %s, which the guard never logs", path, name)
 		}
 	}
 }

@@ -72,22 +72,22 @@ func (o operator) wantReport(r request, status int, rule string, event runtime.E
 	skip := len(o.logLines())
 	got := o.send(r)
 	if got.Code != status {
-		o.t.Errorf("%s: got %d %s, want %d", rule, got.Code, got.Body, status)
+		o.t.Errorf("%s: request returned %d %s, want %d", rule, got.Code, got.Body, status)
 	} else if status == 500 && event == runtime.EventUnknown {
 		got.wantError(status, runtime.TypeStateUnknown)
 	}
 	lines := o.logLines()[skip:]
 	for _, line := range lines {
 		if line.Key != r.key || line.Operation == "" {
-			o.t.Errorf("%s: the line %+v lacks the operation or the key %q", rule, line, r.key)
+			o.t.Errorf("%s: log line = %+v, want an operation and key %q", rule, line, r.key)
 		}
 	}
 	lines = slices.DeleteFunc(lines, func(line logLine) bool { return line.Rule == "" })
 	if len(lines) != 1 || lines[0].Rule != rule || lines[0].Status != status {
-		o.t.Errorf("the log has the rules %+v, want one line with %s and %d", lines, rule, status)
+		o.t.Errorf("log lines with a rule = %+v, want one with %s and %d", lines, rule, status)
 	}
 	if endings := o.endings(); !slices.Equal(endings, []runtime.Event{event}) {
-		o.t.Errorf("%s: the request has ended with the events %v, want only %s", rule, endings, event)
+		o.t.Errorf("%s: terminal events = %v, want only %s", rule, endings, event)
 	}
 	return got
 }
@@ -106,7 +106,7 @@ func TestProtocolRejectionsAreReported(t *testing.T) {
 		o.send(commit).want(200, "{}")
 		o.send(commit).wantReplay(200, "{}")
 		if lines := o.logLines(); len(lines) > 0 {
-			t.Errorf("a success and its replay are logged: %+v", lines)
+			t.Errorf("a success and its replay logged %+v, want nothing", lines)
 		}
 
 		o.wantReport(request{key: commit.key}, 422, "key-reused", runtime.EventMismatch)
@@ -120,7 +120,7 @@ func TestProtocolRejectionsAreReported(t *testing.T) {
 		refusal = func() error { return errors.New("bad token s3cret") }
 		o.wantReport(request{key: newKey()}, 403, "not-authorized", runtime.EventRefused)
 		if log := o.lines.String(); strings.Contains(log, "s3cret") {
-			t.Errorf("the default log has the error of Config.Authorize:\n%s", log)
+			t.Errorf("default log leaks Config.Authorize's error:\n%s", log)
 		}
 		refusal = func() error { return runtime.Errorf(429, "", "slow down") }
 		o.wantReport(commit, 503, "throttled-retry", runtime.EventRefused)
@@ -191,7 +191,7 @@ func TestLostAttemptsAreReported(t *testing.T) {
 		o.send(drop)
 		o.send(create)
 		if lines := o.logLines(); len(lines) != 2 || lines[0].Key != drop.key || lines[1].Key != create.key {
-			t.Errorf("the handler's failures are logged without their keys: %+v", lines)
+			t.Errorf("handler failures logged %+v, want two lines with their keys", lines)
 		}
 		o.wantReport(drop, 500, "unsafe-to-repeat", runtime.EventUnknown)
 		o.setHandler(failWithStatus(409))
@@ -277,7 +277,7 @@ func TestAppliedRerunIsReported(t *testing.T) {
 		update := request{path: "/v1/namespaces/n/properties", key: newKey(), body: `{"updates":{"owner":"new"}}`}
 		o.send(update).want(500, "{}")
 		if got, want := o.logLines(), []logLine{{Key: update.key, Operation: "updateProperties", Status: 500}}; !slices.Equal(got, want) {
-			t.Errorf("the lost attempt has the lines %+v, want %+v", got, want)
+			t.Errorf("lost attempt logged %+v, want %+v", got, want)
 		}
 		o.wantReport(update, 200, "failed-attempt-applied", runtime.EventExecuted)
 	})
@@ -294,11 +294,11 @@ func TestUncheckedConflictIsNotSent(t *testing.T) {
 		commit := request{path: tablePath, key: newKey(), body: appendRows}
 		o.wantReport(commit, 500, "conflict-unchecked", runtime.EventUnknown)
 		if log := o.lines.String(); !strings.Contains(log, "the handler returned 409") {
-			t.Errorf("the log lacks the handler's status:\n%s", log)
+			t.Errorf("log = %q, want it to contain the handler's status 409", log)
 		}
 		catalog.readStatus = 200
 		if got := o.send(commit); got.Code != 200 || catalog.runs != 1 {
-			t.Errorf("the retry got %d %s, after %d runs", got.Code, got.Body, catalog.runs)
+			t.Errorf("retry returned %d %s after %d runs, want 200 after 1", got.Code, got.Body, catalog.runs)
 		}
 	})
 }
@@ -366,7 +366,7 @@ func TestOuterLayerAndRefuseAreReported(t *testing.T) {
 			status = 401
 			lines, endings := len(o.logLines()), len(o.endings())
 			if got := o.send(request{path: tablePath, key: newKey()}); got.Code != 401 || len(o.logLines()) > lines || len(o.endings()) > endings {
-				t.Errorf("an ordinary refusal gets %d, or is reported: %+v", got.Code, o.logLines()[lines:])
+				t.Errorf("ordinary rejection returned %d and logged %+v, want 401 with no log lines or events", got.Code, o.logLines()[lines:])
 			}
 		})
 	}
@@ -385,7 +385,7 @@ func TestBackgroundWorkLogsTheWholeKey(t *testing.T) {
 		sleep(time.Second)
 		want := slices.Repeat([]logLine{{Key: key, Operation: "createTable"}}, 3) // the lease, the failed write and its success
 		if got := o.logLines(); !slices.Equal(got, want) {
-			t.Errorf("got the lines %+v, want %+v", got, want)
+			t.Errorf("log lines = %+v, want %+v", got, want)
 		}
 	})
 }
@@ -414,11 +414,11 @@ func TestTextKeysAreLoggedSafely(t *testing.T) {
 		keys, isSafe := map[string]bool{}, regexp.MustCompile(`^[ -~]+$`).MatchString
 		for _, line := range o.logLines() {
 			if keys[line.Key] = true; !isSafe(line.Key) || !isSafe(line.Message) || len(line.Key)+len(line.Message) > 4096 {
-				t.Errorf("unsafe line with the key %.100q and the message %.100q", line.Key, line.Message)
+				t.Errorf("logged key %.100q and message %.100q, want at most 4096 bytes of printable ASCII", line.Key, line.Message)
 			}
 		}
 		if len(keys) != 9 {
-			t.Errorf("the log distinguishes %d keys, want 9", len(keys))
+			t.Errorf("log contains %d distinct keys, want 9", len(keys))
 		}
 	})
 }

@@ -164,7 +164,7 @@ func (s *testServer) wantOnlyPlannedPanics() {
 	for line := range strings.Lines(s.log.String()) {
 		_, value, found := strings.Cut(line, "panic: ")
 		if found && !strings.HasPrefix(value, plannedPanic) && !strings.HasPrefix(value, http.ErrAbortHandler.Error()) {
-			s.t.Errorf("the guard has recovered a panic: %s", line)
+			s.t.Errorf("guard recovered an unplanned panic: %s", line)
 		}
 	}
 }
@@ -276,7 +276,7 @@ func (r *response) wantReplay(status int, body string) *response {
 func (r *response) check(status int, body string, replay bool) *response {
 	r.t.Helper()
 	if r.Code != status || r.Body.String() != body || r.isReplay() != replay {
-		r.t.Errorf("got %d %q (replay: %t), want %d %q (replay: %t)", r.Code, r.Body, r.isReplay(), status, body, replay)
+		r.t.Errorf("request returned %d %q (replay: %t), want %d %q (replay: %t)", r.Code, r.Body, r.isReplay(), status, body, replay)
 	}
 	if uncached := r.Header().Get("Cache-Control") == "no-store"; uncached != replay {
 		r.t.Errorf("Cache-Control is no-store: %t, want %t", uncached, replay)
@@ -301,13 +301,13 @@ func (r *response) wantError(status int, typ string) *response {
 	}
 	e := body.Error
 	if r.Code != status || e.Code != status || e.Type != typ || e.Message == "" {
-		r.t.Errorf("got %d %+v, want %d %s", r.Code, e, status, typ)
+		r.t.Errorf("request returned %d %+v, want %d %s", r.Code, e, status, typ)
 	}
 	if got := r.Header().Get("Content-Type"); got != "application/json" {
-		r.t.Errorf("Content-Type %q, want application/json", got)
+		r.t.Errorf("Content-Type = %q, want application/json", got)
 	}
 	if r.isReplay() {
-		r.t.Error("the error is a replay")
+		r.t.Error("error response is a replay, want a fresh response")
 	}
 	return r
 }
@@ -316,7 +316,7 @@ func (r *response) wantError(status int, typ string) *response {
 func (r *response) wantType(typ string) *response {
 	r.t.Helper()
 	if !strings.Contains(r.Body.String(), `"type":"`+typ+`"`) {
-		r.t.Errorf("got %d %s, want the error type %s", r.Code, r.Body, typ)
+		r.t.Errorf("request returned %d %s, want error type %s", r.Code, r.Body, typ)
 	}
 	return r
 }

@@ -103,7 +103,7 @@ func runAndCrash(t *testing.T, s store.Store, r request) {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	if err := guard.Close(ctx); !errors.Is(err, context.Canceled) {
-		t.Fatalf("close a guard that has an outcome to store: %v, want %v", err, context.Canceled)
+		t.Fatalf("Close with an outcome still to store = %v, want %v", err, context.Canceled)
 	}
 }
 

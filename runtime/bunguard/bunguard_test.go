@@ -10,6 +10,6 @@ import (
 // A second driver with the same name would panic at the start of an application.
 func TestRegistersNoDriver(t *testing.T) {
 	if names := sql.Drivers(); len(names) > 0 {
-		t.Errorf("registered drivers: %v", names)
+		t.Errorf("sql.Drivers() = %v, want none", names)
 	}
 }

@@ -24,7 +24,7 @@ func TestAdapterChecksRawJSON(t *testing.T) {
 		if cause != "" {
 			expectFailure(t, response, log, cause)
 		} else if !strings.Contains(response.Body.String(), `{"a":1}`) {
-			t.Errorf("%q: %d %s", raw, response.Code, response.Body)
+			t.Errorf("raw JSON %q produced %d %s, want a body containing {\"a\":1}", raw, response.Code, response.Body)
 		}
 	}
 }
@@ -49,6 +49,6 @@ func expectFailure(t *testing.T, response *httptest.ResponseRecorder, log, cause
 	t.Helper()
 	hasType := strings.Contains(response.Body.String(), `"type":"InternalServerException","code":500`)
 	if response.Code != http.StatusInternalServerError || !hasType || !strings.Contains(log, cause) {
-		t.Errorf("got %d %s and the log %q, want the cause %q", response.Code, response.Body, log, cause)
+		t.Errorf("request returned %d %s and logged %q, want a 500 InternalServerException with cause %q", response.Code, response.Body, log, cause)
 	}
 }

@@ -89,6 +89,6 @@ func TestMistypedConfigFieldIsLeftUnset(t *testing.T) {
 	}
 	got, err := WithConfigDefaults[struct{}, config](nil, []string{"GET /v1/config"}, nil)(t.Context(), struct{}{})
 	if err != nil || *got != (config{}) {
-		t.Errorf("got %+v, %v; want an empty configuration", got, err)
+		t.Errorf("WithConfigDefaults = %+v, %v, want an empty configuration", got, err)
 	}
 }

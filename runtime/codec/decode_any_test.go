@@ -22,6 +22,6 @@ func TestAnyKeepsAllDigits(t *testing.T) {
 		"list":     []any{0.0, -1.5, 1000.0, 0.1, json.Number("1e400"), json.Number("1e-400"), json.Number("0.12345678901234567890")},
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("(-want +got)\n%s", diff)
+		t.Errorf("decoded value (-want +got):\n%s", diff)
 	}
 }

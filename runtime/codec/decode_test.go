@@ -20,7 +20,7 @@ func wantError(t *testing.T, input string, err error, status int, message string
 	t.Helper()
 	e, ok := errors.AsType[*runtime.Error](err)
 	if !ok || e.Status != status || !strings.Contains(e.Message, message) {
-		t.Errorf("%s: %v, want %d %s", input, err, status, message)
+		t.Errorf("reading %s returned %v, want %d %s", input, err, status, message)
 		return
 	}
 	if regexp.MustCompile(`\bGo\b|struct|int64|int32|float64|\[\]|unmarshal|json:`).MatchString(e.Message) {
@@ -49,7 +49,7 @@ func TestDecodeJSON(t *testing.T) {
 	var got item
 	err := readBody(jsonType, []byte(` {"name":"\ud83e\uddca\\ud800","count":7} `), nil, "", &got)
 	if err != nil || got.Name != `🧊\ud800` || *got.Count != 7 {
-		t.Errorf("%v, %+v", err, got)
+		t.Errorf("readBody = %+v, %v, want the unescaped name and count 7", got, err)
 	}
 	for body, message := range map[string]string{
 		`{"name":`:                "Request body is not valid JSON: unexpected end of JSON input at byte 8",
@@ -90,7 +90,7 @@ func TestDecodeForm(t *testing.T) {
 		}
 		err := readBody(formType, []byte(body), shapes, "Item", &got)
 		if diff := cmp.Diff(wanted, got); diff != "" || err != nil {
-			t.Errorf("%s: %v (-want +got)\n%s", body, err, diff)
+			t.Errorf("readBody(%s) returned error %v, want nil; form (-want +got):\n%s", body, err, diff)
 		}
 	}
 	var union map[string]any
@@ -98,7 +98,7 @@ func TestDecodeForm(t *testing.T) {
 		t.Error(err)
 	}
 	if diff := cmp.Diff(map[string]any{"a": "1", "b": []any{"2", "3"}}, union); diff != "" {
-		t.Errorf("(-want +got)\n%s", diff)
+		t.Errorf("decoded union (-want +got):\n%s", diff)
 	}
 	for body, message := range map[string]string{
 		"a=%zz":          "Request body is not valid UTF-8 form data",

@@ -63,11 +63,11 @@ func TestReadParameters(t *testing.T) {
 		List: []string{"a", "b", "c"}, Line: new("a, b,c"), Session: new("a,b+,100%"), Exact: new(json.Number("0.10")),
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("%s (-want +got)\n%s", response.Body, diff)
+		t.Errorf("request returned %s; input (-want +got):\n%s", response.Body, diff)
 	}
 	got, _ = call[allInput](t, httptest.NewRequest(http.MethodGet, "/a/1/n", nil))
 	if diff := cmp.Diff(allInput{Count: 1, Names: []string{"n"}}, got); diff != "" {
-		t.Errorf("without optional parameters (-want +got)\n%s", diff)
+		t.Errorf("input without optional parameters (-want +got):\n%s", diff)
 	}
 }
 
@@ -91,21 +91,21 @@ func TestReadParametersRejectsInvalid(t *testing.T) {
 	} {
 		_, response := call[allInput](t, httptest.NewRequest(http.MethodGet, target, nil))
 		if response.Code != http.StatusBadRequest || !strings.Contains(response.Body.String(), message) {
-			t.Errorf("%s: %d %s, want 400 %s", target, response.Code, response.Body, message)
+			t.Errorf("GET %s returned %d %s, want 400 %s", target, response.Code, response.Body, message)
 		}
 	}
 	request := httptest.NewRequest(http.MethodGet, "/a/1/n?text=&list=1", nil)
 	request.Header.Set("X-Count", "1")
 	request.AddCookie(&http.Cookie{Name: "session"})
 	if _, response := call[strictInput](t, request); response.Code != http.StatusNoContent {
-		t.Errorf("all required parameters: %d %s", response.Code, response.Body)
+		t.Errorf("request with all required parameters returned %d %s, want 204", response.Code, response.Body)
 	}
 	for _, remove := range []string{"text=&", "list=1", "X-Count", "Cookie"} {
 		r := request.Clone(t.Context())
 		r.URL.RawQuery = strings.Replace(r.URL.RawQuery, remove, "", 1)
 		r.Header.Del(remove)
 		if _, response := call[strictInput](t, r); response.Code != http.StatusBadRequest || !strings.Contains(response.Body.String(), "is required") {
-			t.Errorf("without %s: %d %s", remove, response.Code, response.Body)
+			t.Errorf("request without %s returned %d %s, want a 400 saying that it is required", remove, response.Code, response.Body)
 		}
 	}
 }
@@ -139,18 +139,18 @@ func TestReadBody(t *testing.T) {
 		request.Header.Set("Content-Type", test.mediaType)
 		got, response := call[bodies](t, request)
 		if diff := cmp.Diff(test.want, got); diff != "" || response.Code != http.StatusNoContent {
-			t.Errorf("%s: %d %s (-want +got)\n%s", test.mediaType, response.Code, response.Body, diff)
+			t.Errorf("POST of %s returned %d %s, want 204; input (-want +got):\n%s", test.mediaType, response.Code, response.Body, diff)
 		}
 	}
 	for mediaType, status := range map[string]int{"": 415, "text/html": 415, "nonsense": 415, "application/json": 400} {
 		request := httptest.NewRequest(http.MethodPost, "/a/1/n", strings.NewReader("{"))
 		request.Header.Set("Content-Type", mediaType)
 		if _, response := call[bodies](t, request); response.Code != status {
-			t.Errorf("%q: %d %s", mediaType, response.Code, response.Body)
+			t.Errorf("POST of %q returned %d %s, want %d", mediaType, response.Code, response.Body, status)
 		}
 	}
 	type required struct{ Body item }
 	if _, response := call[required](t, httptest.NewRequest(http.MethodPost, "/a/1/n", nil)); !strings.Contains(response.Body.String(), "Request body is required") {
-		t.Errorf("no body: %d %s", response.Code, response.Body)
+		t.Errorf("POST without a body returned %d %s, want \"Request body is required\"", response.Code, response.Body)
 	}
 }

@@ -32,7 +32,7 @@ func TestLimits(t *testing.T) {
 		shapes := Shapes{"S": {Limits: []Limit{{test.keyword, test.value}}}}
 		for text := range strings.FieldsSeq(test.valid) {
 			if _, err := shapes.check("S", []byte(text)); err != nil {
-				t.Errorf("%s %s: %s: %v", test.keyword, test.value, text, err)
+				t.Errorf("%s %s: check(%s) = %v, want nil", test.keyword, test.value, text, err)
 			}
 		}
 		for text := range strings.FieldsSeq(test.invalid) {
@@ -55,7 +55,7 @@ func TestUnionsLimitRereading(t *testing.T) {
 		return []byte(strings.Repeat(`{"child":`, 100) + innermost + strings.Repeat(`,"b":1}`, 100))
 	}
 	if _, err := shapes.check("Node", nested(`{"a":1}`)); err != nil {
-		t.Errorf("%.100v", err)
+		t.Errorf("check of a valid value nested 100 deep = %.100v, want nil", err)
 	}
 	_, err := shapes.check("Node", nested(`{}`))
 	wantError(t, "invalid", err, 400, "/child/a is required")
@@ -81,7 +81,7 @@ func TestValues(t *testing.T) {
 	got, err := read("deep[size]=1&deep[a][]=x&pairs=size,2,b,y%2Cz&size=3&deeper=4")
 	want := []url.Values{{"deep[size]": {"1"}, "deep[a][]": {"x"}}, {"size": {"2"}, "b": {"y,z"}}, {"size": {"3"}, "deeper": {"4"}}}
 	if diff := cmp.Diff(want, got); diff != "" || err != nil {
-		t.Errorf("%v (-want +got)\n%s", err, diff)
+		t.Errorf("read returned error %v, want nil; values (-want +got):\n%s", err, diff)
 	}
 	for query, message := range map[string]string{
 		"":                        "Query parameter deep is required",

@@ -57,10 +57,10 @@ func TestJoinedLevelsInExtension(t *testing.T) {
 	} {
 		w := postMove(checker, "/v1/{prefix}/move", body)
 		if field == "" && w.Code != http.StatusNoContent {
-			t.Errorf("%s: got %d %s, want a success", body, w.Code, w.Body)
+			t.Errorf("POST %s returned %d %s, want 204", body, w.Code, w.Body)
 		}
 		if field != "" && !strings.Contains(w.Body.String(), "Field "+field+" must not have a level that contains the byte 0x1F") {
-			t.Errorf("%s: got %d %s, want a refusal of %s", body, w.Code, w.Body, field)
+			t.Errorf("POST %s returned %d %s, want an error for field %s", body, w.Code, w.Body, field)
 		}
 	}
 }
@@ -107,15 +107,15 @@ func TestCaseVariantFieldsInExtension(t *testing.T) {
 		want := "Field " + field + " repeats the field"
 		w := postMove(checker, "/v1/{prefix}/move", body)
 		if field == "" && w.Code != http.StatusNoContent {
-			t.Errorf("%s: got %d %s, want 204", body, w.Code, w.Body)
+			t.Errorf("POST %s returned %d %s, want 204", body, w.Code, w.Body)
 		}
 		if field != "" && !strings.Contains(w.Body.String(), want) {
-			t.Errorf("%s: got %d %s, want %q", body, w.Code, w.Body, want)
+			t.Errorf("POST %s returned %d %s, want %q", body, w.Code, w.Body, want)
 		}
 
 		for _, path := range []string{"/other-api/move", "/v1/{prefix}/namespaces/{namespace}/properties"} {
 			if w := postMove(checker, path, body); w.Code != http.StatusNoContent {
-				t.Errorf("%s to %s: got %d %s, want 204", body, path, w.Code, w.Body)
+				t.Errorf("POST %s to %s returned %d %s, want 204", body, path, w.Code, w.Body)
 			}
 		}
 	}

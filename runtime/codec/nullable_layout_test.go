@@ -19,6 +19,6 @@ func TestDecoderMatchesNullableLayout(t *testing.T) {
 		t.Fatal(err)
 	}
 	if value, _ := got.Set.Get(); value != 7 || !got.Null.IsNull() || got.Absent.IsSpecified() {
-		t.Errorf("got %v", got)
+		t.Errorf("Unmarshal = %v, want Null to be null, Set to be 7 and Absent to be unspecified", got)
 	}
 }

@@ -32,13 +32,13 @@ func TestRespond(t *testing.T) {
 		response := httptest.NewRecorder()
 		err := Respond(response, request, op, test.result, test.mediaTypes...)
 		if mediaType := response.Header().Get("Content-Type"); err != nil || mediaType != test.mediaType || response.Body.String() != test.body {
-			t.Errorf("%v: %s %q, %v", test.result, mediaType, response.Body, err)
+			t.Errorf("Respond(%v) wrote %s %q and returned %v, want %s %q", test.result, mediaType, response.Body, err, test.mediaType, test.body)
 		}
 	}
 	for _, result := range []any{[]any{1, math.Inf(1)}, (*item)(nil), nil, json.RawMessage{}} {
 		response := httptest.NewRecorder()
 		if err := Respond(response, request, op, result); err == nil || response.Body.Len() > 0 {
-			t.Errorf("%v: %q, %v", result, response.Body, err)
+			t.Errorf("Respond(%v) wrote %q and returned %v, want no body and an error", result, response.Body, err)
 		}
 	}
 }

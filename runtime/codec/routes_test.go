@@ -35,7 +35,7 @@ func TestRoutes(t *testing.T) {
 		"GET /v1/things/:thing", `POST /v1/:prefix/things\:batch`, `POST /v1/things\:batch`, "GET /v1/:prefix",
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("(-want +got)\n%s", diff)
+		t.Errorf("Routes (-want +got):\n%s", diff)
 	}
 }
 
@@ -74,7 +74,7 @@ func TestResults(t *testing.T) {
 		if test.want == http.StatusInternalServerError {
 			expectFailure(t, response, log, test.cause)
 		} else if response.Code != test.want {
-			t.Errorf("%+v: %d %s", test, response.Code, response.Body)
+			t.Errorf("%+v: GET returned %d %s, want %d", test, response.Code, response.Body, test.want)
 		}
 	}
 }
@@ -121,13 +121,13 @@ func TestGetConfig(t *testing.T) {
 		NewRouter(Routes(test.api, operations, nil, test.guard)).ServeHTTP(response, httptest.NewRequest(http.MethodGet, "/v1/config", nil))
 		var got config
 		if err := json.Unmarshal(response.Body.Bytes(), &got); err != nil {
-			t.Errorf("%s: %v in %s", name, err, response.Body)
+			t.Errorf("%s: decoding the GET /v1/config response: %v; body: %s", name, err, response.Body)
 		}
 		if diff := cmp.Diff(test.want, got); diff != "" {
-			t.Errorf("%s (-want +got)\n%s", name, diff)
+			t.Errorf("%s: GET /v1/config (-want +got):\n%s", name, diff)
 		}
 	}
 	if own.Lifetime != nil {
-		t.Error("the result of the function was changed")
+		t.Error("GET /v1/config set Lifetime in the function's own result, want it unmodified")
 	}
 }

@@ -70,12 +70,12 @@ func TestShapesAccept(t *testing.T) {
 		commit(`,"properties":{"NAME":"a","name":"b"},"requirements":[{"type":"uuid","uuid":"u","UUID":1}]`),
 	} {
 		if checked, err := commitShapes.check("Commit", []byte(text)); err != nil || string(checked) != strings.TrimSpace(text) {
-			t.Errorf("%s: %v, %s", text, err, checked)
+			t.Errorf("check(%s) = %s, %v, want the input unchanged", text, checked, err)
 		}
 	}
 	for _, name := range []string{"", "unknown"} {
 		if _, err := commitShapes.check(name, []byte("[1]")); err != nil {
-			t.Errorf("%q: %v", name, err)
+			t.Errorf("check with shape %q = %v, want nil", name, err)
 		}
 	}
 }
@@ -131,7 +131,7 @@ func TestShapesHideWrongCaseProperties(t *testing.T) {
 	} {
 		text, err := commitShapes.check("Commit", []byte("{"+members+"}"))
 		if err != nil {
-			t.Errorf("%s: %v", members, err)
+			t.Errorf("check({%s}) = %v, want nil", members, err)
 			continue
 		}
 		var value struct {
@@ -139,10 +139,10 @@ func TestShapesHideWrongCaseProperties(t *testing.T) {
 			Requirements []json.RawMessage
 		}
 		if err := json.Unmarshal(text, &value); err != nil || value.Name != "n" || value.Note != "x" || value.Requirements == nil {
-			t.Errorf("%s became %s: %+v, %v", members, text, value, err)
+			t.Errorf("check({%s}) = %s, which decodes to %+v, %v, want name n, note x and non-nil requirements", members, text, value, err)
 		}
 		if strings.Contains(string(text), `"  `) {
-			t.Errorf("%s became %s, with a new member", members, text)
+			t.Errorf("check({%s}) = %s, want no added property", members, text)
 		}
 	}
 }
@@ -161,7 +161,7 @@ func TestShapesLimitLookahead(t *testing.T) {
 		t.Error(err)
 	}
 	if _, err := shapes.check("Node", nested(9000)); err == nil || !strings.Contains(err.Error(), "is nested too deeply") {
-		t.Errorf("%.200v", err)
+		t.Errorf("check of a value nested 9000 deep = %.200v, want \"is nested too deeply\"", err)
 	}
 }
 
@@ -181,14 +181,14 @@ func FuzzShapesCheck(f *testing.F) {
 		}
 		var before, after map[string]json.RawMessage
 		if err := json.Unmarshal(text, &before); err != nil {
-			t.Fatalf("accepted %s: %v", text, err)
+			t.Fatalf("check accepted %s, which encoding/json rejects: %v", text, err)
 		}
 		if err := json.Unmarshal(checked, &after); err != nil {
-			t.Fatalf("%s became %s: %v", text, checked, err)
+			t.Fatalf("check(%s) = %s, which encoding/json rejects: %v", text, checked, err)
 		}
 		for name := range commitShapes["Commit"].Members {
 			if name != "requirements" && name != "next" && !bytes.Equal(before[name], after[name]) {
-				t.Errorf("%s: %s became %s", name, before[name], after[name])
+				t.Errorf("check changed property %s from %s to %s, want it unchanged", name, before[name], after[name])
 			}
 		}
 	})

@@ -51,7 +51,7 @@ func TestRealClientCommits(t *testing.T) {
 		var guard *runtime.Guard
 		guard.Handler(&runtime.Operation{Method: http.MethodPost, Path: test.path}, test.path, handler).ServeHTTP(w, r)
 		if !strings.Contains(w.Body.String(), test.want) {
-			t.Errorf("%s:\n got %s\nwant %s", test.body, w.Body, test.want)
+			t.Errorf("POST %s:\n got %s\nwant %s", test.body, w.Body, test.want)
 		}
 	}
 }

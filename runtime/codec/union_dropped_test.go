@@ -31,7 +31,7 @@ func TestEncodingKeepsNestedProperties(t *testing.T) {
 		}
 		got, err := MarshalWithFields(h.union, &h)
 		if want := `{"owners":{"x":[` + test.want + `]}}`; err != nil || string(got) != want {
-			t.Errorf("%s: got %s, %v; want %s", test.sent, got, err, want)
+			t.Errorf("MarshalWithFields for %s = %s, %v, want %s", test.sent, got, err, want)
 		}
 	}
 }

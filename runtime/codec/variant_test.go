@@ -20,7 +20,7 @@ func TestAsWithEmptyTag(t *testing.T) {
 	} {
 		got, err := codec.As[list]([]byte(text), codec.Variant{Tag: "type", Values: []string{"list"}})
 		if !errors.Is(err, want) || err == nil && got.Element != "int" {
-			t.Errorf("%s: %v, %v", text, got, err)
+			t.Errorf("As(%s) = %v, %v, want element int or error %v", text, got, err, want)
 		}
 	}
 }

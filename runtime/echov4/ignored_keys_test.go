@@ -43,7 +43,7 @@ func TestRegisterWarnsAboutKeyOnUnknownRoute(t *testing.T) {
 		r.Header.Set("Idempotency-Key", uuid.Must(uuid.NewV7()).String())
 		e.ServeHTTP(w, r)
 		if got := strings.Count(log.String(), "Idempotency-Key ignored"); w.Code != http.StatusNoContent || got != step.warnings {
-			t.Errorf("%s: status %d and %d warnings, want %d\n%s", step.path, w.Code, got, step.warnings, &log)
+			t.Errorf("POST %s returned %d with %d warnings logged, want 204 with %d\n%s", step.path, w.Code, got, step.warnings, &log)
 		}
 	}
 }

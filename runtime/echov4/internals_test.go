@@ -14,11 +14,11 @@ import (
 func TestEchoIsRecognized(t *testing.T) {
 	e := echo.New()
 	if !routers.IsRouter(e) {
-		t.Errorf("%T is not recognized as a router", e)
+		t.Errorf("IsRouter(%T) = false, want true", e)
 	}
 	c := e.NewContext(httptest.NewRequest(http.MethodGet, "/", nil), httptest.NewRecorder())
 	c.Set("user", "alice")
 	if values, ok := routers.ValuesOf(c); !ok || len(values) != 1 || values[0].Value != "alice" {
-		t.Errorf("ValuesOf = %v, %t", values, ok)
+		t.Errorf("ValuesOf = %v, %t, want only alice, true", values, ok)
 	}
 }

@@ -44,12 +44,12 @@ func TestSegmentsWithParametersAndText(t *testing.T) {
 		} {
 			w := httptest.NewRecorder()
 			if handler.ServeHTTP(w, httptest.NewRequest("POST", path, nil)); !strings.Contains(w.Body.String(), want) {
-				t.Errorf("%s: %s: %s, want %s", name, path, w.Body, want)
+				t.Errorf("%s: POST %s returned %s, want %s", name, path, w.Body, want)
 			}
 		}
 	}
 	w := httptest.NewRecorder()
 	if e.ServeHTTP(w, httptest.NewRequest("POST", "/files/2/data", nil)); w.Code != http.StatusBadRequest {
-		t.Errorf("a path without the text: %d", w.Code)
+		t.Errorf("POST /files/2/data returned %d, want 400", w.Code)
 	}
 }

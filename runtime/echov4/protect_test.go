@@ -11,9 +11,9 @@ import (
 func TestUnknownMiddlewareFieldDoesNotPanic(t *testing.T) {
 	other := reflect.ValueOf(&struct{ premiddleware []string }{[]string{"a", "b"}}).Elem()
 	if moveLastToFront(other.FieldByName("premiddleware")) || moveLastToFront(other.FieldByName("missing")) {
-		t.Error("an unknown field counts as the list")
+		t.Error("moveLastToFront = true for a missing or mistyped field, want false")
 	}
 	if !prepend(echo.New(), func(next echo.HandlerFunc) echo.HandlerFunc { return next }) {
-		t.Error("the list of this version is not found")
+		t.Error("prepend = false for this version of Echo, want true")
 	}
 }

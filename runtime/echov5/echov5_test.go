@@ -34,7 +34,7 @@ func TestHandleError(t *testing.T) {
 		w := httptest.NewRecorder()
 		e.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/", nil))
 		if w.Code != test.status || strings.TrimSpace(w.Body.String()) != test.body {
-			t.Errorf("%v: %d %s", test.err, w.Code, w.Body)
+			t.Errorf("middleware error %v produced %d %s, want %d %s", test.err, w.Code, w.Body, test.status, test.body)
 		}
 	}
 }
@@ -47,7 +47,7 @@ func TestHandleErrorAfterResponse(t *testing.T) {
 	w := httptest.NewRecorder()
 	e.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/", nil))
 	if w.Code != http.StatusOK || w.Body.String() != "sent" {
-		t.Errorf("%d %s", w.Code, w.Body)
+		t.Errorf("GET / returned %d %s, want 200 sent", w.Code, w.Body)
 	}
 }
 
@@ -65,6 +65,6 @@ func TestCustomErrorHandler(t *testing.T) {
 	e.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/", nil))
 	const want = `{"error":{"message":"gone","type":"NotFoundException","code":404}}`
 	if w.Code != http.StatusNotFound || strings.TrimSpace(w.Body.String()) != want {
-		t.Errorf("%d %s, want %s", w.Code, w.Body, want)
+		t.Errorf("GET / returned %d %s, want 404 %s", w.Code, w.Body, want)
 	}
 }

@@ -35,7 +35,7 @@ func TestMarshalBodyAgreesWithEncodingJSON(t *testing.T) {
 		want, wantErr := jsoncodec.Marshal(struct{ Value }{v}) // encoding/json writes embedded fields
 		got, err := jsoncodec.MarshalBody(v)
 		if (err == nil) != (wantErr == nil) || err == nil && string(got[0]) != string(want)+"\n" {
-			t.Fatalf("got  %s, %v\nwant %s, %v", got, err, want, wantErr)
+			t.Fatalf("MarshalBody differs from encoding/json:\ngot  %s, %v\nwant %s, %v", got, err, want, wantErr)
 		}
 	})
 }
@@ -45,10 +45,10 @@ func TestMarshalBodyDoesNotCopyLargeRawJSON(t *testing.T) {
 	raw := json.RawMessage(`{ "a": "` + strings.Repeat("x", 4<<20) + `" }`)
 	parts, err := jsoncodec.MarshalBody(map[string][]json.RawMessage{"list": {raw, raw}})
 	if err != nil || len(parts) != 5 || &parts[1][0] != &raw[0] || &parts[3][0] != &raw[0] {
-		t.Fatalf("%d parts, %v", len(parts), err)
+		t.Fatalf("MarshalBody returned %d parts, %v, want 5 parts, two of which alias the raw JSON", len(parts), err)
 	}
 	if got := bytes.ReplaceAll(bytes.Join(parts, nil), raw, []byte("RAW")); string(got) != `{"list":[RAW,RAW]}`+"\n" {
-		t.Errorf("%.100s", got)
+		t.Errorf("MarshalBody = %.100s, want {\"list\":[RAW,RAW]}", got)
 	}
 }
 
@@ -62,12 +62,12 @@ func TestMarshalBodyOutlivesPooledBuffers(t *testing.T) {
 		borrowed, err := buffer.MarshalBody("b")
 		jsoncodec.MarshalBody("c")
 		if err != nil || string(borrowed[0]) != "\"b\"\n" {
-			t.Errorf("the buffer holds %q, %v", borrowed, err)
+			t.Errorf("Buffer.MarshalBody = %q, %v, want the JSON string b", borrowed, err)
 		}
 		buffer.Release()
 
 		if string(kept[0]) != `"`+text+"\"\n" {
-			t.Errorf("a body of %d bytes was overwritten", size)
+			t.Errorf("MarshalBody's result for %d bytes was overwritten by later calls, want it unchanged", size)
 		}
 	}
 }

@@ -17,7 +17,7 @@ func canonical(t rapid.TB, text string) string {
 	t.Helper()
 	form, ok := jsoncodec.AppendCanonical(nil, []byte(text))
 	if !ok {
-		t.Fatalf("refused %.200s", text)
+		t.Fatalf("AppendCanonical(%.200s) failed, want success", text)
 	}
 	return string(form)
 }
@@ -42,7 +42,7 @@ func TestAppendCanonicalEqualValues(t *testing.T) {
 	} {
 		for _, text := range texts[1:] {
 			if first, other := canonical(t, texts[0]), canonical(t, text); first != other {
-				t.Errorf("%s and %s differ: %q, %q", texts[0], text, first, other)
+				t.Errorf("canonical forms of %s and %s are %q and %q, want them equal", texts[0], text, first, other)
 			}
 		}
 	}
@@ -61,7 +61,7 @@ func TestAppendCanonicalDifferentValues(t *testing.T) {
 	} {
 		form := canonical(t, text)
 		if other, duplicate := seen[form]; duplicate {
-			t.Errorf("%s and %s have the same form %q", text, other, form)
+			t.Errorf("%s and %s both have canonical form %q, want different forms", text, other, form)
 		}
 		seen[form] = text
 	}
@@ -79,7 +79,7 @@ func TestAppendCanonicalRejectsInvalid(t *testing.T) {
 		`"\ud83d"`, `"\uDE00"`, `"\ud83d\ud83d"`, `"\ude00\ud83d"`, `"\ud83d\n"`, `{"\ud83dx":1}`,
 	} {
 		if form, ok := jsoncodec.AppendCanonical([]byte("before"), []byte(text)); ok || string(form) != "before" {
-			t.Errorf("accepted %.40q: %q", text, form)
+			t.Errorf("AppendCanonical(%.40q) = %q, %t, want the buffer unchanged and false", text, form, ok)
 		}
 	}
 }
@@ -185,7 +185,7 @@ func TestAppendCanonicalProperty(t *testing.T) {
 		writeVariant(t, &second, other)
 		equal := fmt.Sprintf("%#v", value) == fmt.Sprintf("%#v", other)
 		if equal != (canonical(t, first.String()) == canonical(t, second.String())) {
-			t.Fatalf("equal values: %t, but not their forms\n%s\n%s", equal, first.String(), second.String())
+			t.Fatalf("canonical forms are equal = %t, want %t\n%s\n%s", !equal, equal, first.String(), second.String())
 		}
 	})
 }
@@ -197,7 +197,7 @@ func FuzzAppendCanonical(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text []byte) {
 		form, ok := jsoncodec.AppendCanonical(nil, text)
 		if ok != (jsoncodec.Validate(text) == nil) || ok && !json.Valid(text) {
-			t.Fatalf("%q: accepted %t", text, ok)
+			t.Fatalf("AppendCanonical(%q) reported %t, want it to agree with Validate and accept only valid JSON", text, ok)
 		}
 		if !ok {
 			return
@@ -207,7 +207,7 @@ func FuzzAppendCanonical(f *testing.F) {
 			t.Fatal(err)
 		}
 		if other := canonical(t, compact.String()); other != string(form) {
-			t.Fatalf("%q has another form when compacted: %q, %q", text, form, other)
+			t.Fatalf("canonical form of %q = %q, want %q as for its compacted text", text, form, other)
 		}
 	})
 }

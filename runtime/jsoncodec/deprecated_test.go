@@ -20,6 +20,6 @@ func TestScanner(t *testing.T) {
 		}
 	}
 	if got := strings.Join(tokens, " "); got != `{ a -1.5e3 b "x,y" c null` || s.Offset() != len(text) || s.Peek() != 0 {
-		t.Errorf("read %s up to byte %d", got, s.Offset())
+		t.Errorf("Scanner read %s up to byte %d, want every token up to byte %d", got, s.Offset(), len(text))
 	}
 }

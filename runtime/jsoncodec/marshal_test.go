@@ -107,13 +107,13 @@ func TestMarshalNilLists(t *testing.T) {
 			value := test.value()
 			text, err := jsoncodec.Marshal(value)
 			if err != nil || string(text) != test.want {
-				t.Errorf("%v\ngot  %s\nwant %s", err, text, test.want)
+				t.Errorf("Marshal: %v\ngot  %s\nwant %s", err, text, test.want)
 			}
 			if parts, err := jsoncodec.MarshalBody(value); err != nil || string(parts[0]) != test.want+"\n" {
 				t.Errorf("MarshalBody: %v\ngot  %s\nwant %s", err, parts, test.want)
 			}
 			if !reflect.DeepEqual(value, test.value()) {
-				t.Errorf("changed the value to %+v", value)
+				t.Errorf("marshaling changed the value to %+v, want it unmodified", value)
 			}
 		})
 	}
@@ -125,10 +125,10 @@ func TestMarshalError(t *testing.T) {
 	cycle.Parent = cycle
 	for name, value := range map[string]any{"cycle": cycle, "function": []any{nil, func() {}}} {
 		if parts, err := jsoncodec.MarshalBody(value); err == nil {
-			t.Errorf("%s: MarshalBody returned %s", name, parts)
+			t.Errorf("%s: MarshalBody = %s, want an error", name, parts)
 		}
 		if text, err := jsoncodec.Marshal(value); err == nil || text != nil {
-			t.Errorf("%s: %v, %s", name, err, text)
+			t.Errorf("%s: Marshal = %s, %v, want nil and an error", name, text, err)
 		}
 	}
 }

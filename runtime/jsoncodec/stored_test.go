@@ -19,11 +19,11 @@ func TestCanonicalFormIsStable(t *testing.T) {
 			`[%[1]q,{"z":%[1]q,"l":[%[2]s%[1]q,true],"z":{"n":{%[1]q:[[%[1]q]]}},"e":[],"n":1%[3]s},%[2]s{}]`,
 			text, list, strings.Repeat("7", size)))
 		if !ok {
-			t.Fatalf("size %d is refused", size)
+			t.Fatalf("AppendCanonical failed for size %d, want success", size)
 		}
 		all.Write(form)
 	}
 	if got := fmt.Sprintf("%x", all.Sum(nil)); got != "811fd06b6a7f5da40b240d2d6c44e2bb34288f17d61c611ea19bb4bed0e19525" {
-		t.Errorf("the hash of all forms is %s", got)
+		t.Errorf("hash of all canonical forms = %s, want the pinned hash, on which stored records depend", got)
 	}
 }

@@ -21,7 +21,7 @@ func TestMarshalStringWithEveryByteAtEveryPosition(t *testing.T) {
 				encoder.Encode(text)
 				got, err := jsoncodec.Marshal(text)
 				if err != nil || string(got)+"\n" != want.String() {
-					t.Fatalf("%q: %s, %v, want %s", text, got, err, &want)
+					t.Fatalf("Marshal(%q) = %s, %v, want %s", text, got, err, &want)
 				}
 			}
 		}

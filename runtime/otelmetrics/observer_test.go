@@ -126,24 +126,24 @@ func TestGuardReports(t *testing.T) {
 			"operation=createThing outcome=invalid_key": 1,
 		}
 		if got := c.counts(t, "onceberg.idempotency.events"); !cmp.Equal(got, want) {
-			t.Error(cmp.Diff(want, got))
+			t.Errorf("onceberg.idempotency.events (-want +got):\n%s", cmp.Diff(want, got))
 		}
 		want = map[string]int{"outcome=executed": 2, "outcome=replayed": 1, "outcome=mismatch": 1, "outcome=invalid_key": 1}
 		if got := c.counts(t, "onceberg.idempotency.duration"); !cmp.Equal(got, want) {
-			t.Error(cmp.Diff(want, got))
+			t.Errorf("onceberg.idempotency.duration (-want +got):\n%s", cmp.Diff(want, got))
 		}
 		want = map[string]int{"call=reserve outcome=ok": 4, "call=finalize outcome=ok": 2}
 		if got := c.counts(t, "onceberg.store.call.duration"); !cmp.Equal(got, want) {
-			t.Error(cmp.Diff(want, got))
+			t.Errorf("onceberg.store.call.duration (-want +got):\n%s", cmp.Diff(want, got))
 		}
 		names := map[string]int{}
 		for _, span := range c.spans.Ended() {
 			names[span.Name()]++
 			if span.Name() != "request" && !span.Parent().IsValid() {
-				t.Errorf("%s has no parent", span.Name())
+				t.Errorf("span %s has no parent, want one", span.Name())
 			}
 			if text := fmt.Sprint(span.Attributes(), span.Events()); strings.Contains(text, "secret") || strings.Contains(text, firstKey[:8]) {
-				t.Errorf("%s contains data of the request: %s", span.Name(), text)
+				t.Errorf("span %s leaks request data: %s", span.Name(), text)
 			}
 		}
 		want = map[string]int{
@@ -151,7 +151,7 @@ func TestGuardReports(t *testing.T) {
 			"idempotency store reserve": 4, "idempotency store finalize": 2,
 		}
 		if !cmp.Equal(names, want) {
-			t.Error(cmp.Diff(want, names))
+			t.Errorf("span counts by name (-want +got):\n%s", cmp.Diff(want, names))
 		}
 	})
 }
@@ -170,7 +170,7 @@ func TestStoreOutcomes(t *testing.T) {
 		}
 		want := map[string]int{"call=load outcome=" + outcome: len(errs)}
 		if got := c.counts(t, "onceberg.store.call.duration"); !cmp.Equal(got, want) {
-			t.Error(cmp.Diff(want, got))
+			t.Errorf("onceberg.store.call.duration (-want +got):\n%s", cmp.Diff(want, got))
 		}
 	}
 }
@@ -192,20 +192,20 @@ func TestSpans(t *testing.T) {
 		ended[span.Name()] = span
 	}
 	if names := slices.Sorted(maps.Keys(ended)); !cmp.Equal(names, []string{"idempotency replayed", "idempotency store reserve", "request"}) {
-		t.Fatalf("spans: %q", names)
+		t.Fatalf("span names = %q, want idempotency replayed, idempotency store reserve and request", names)
 	}
 	if len(c.spans.Ended()) != 3 {
-		t.Error("an outcome without a request has a span")
+		t.Errorf("got %d spans, want 3, with none for the outcome outside a request", len(c.spans.Ended()))
 	}
 	outcome, failed := ended["idempotency replayed"], ended["idempotency store reserve"]
 	if took := outcome.EndTime().Sub(outcome.StartTime()); took < time.Minute || took > 2*time.Minute {
-		t.Errorf("duration of the outcome: %v", took)
+		t.Errorf("outcome span lasted %v, want 1m to 2m", took)
 	}
 	if failed.Status().Code != codes.Error || strings.Contains(failed.Status().Description, "db.internal") {
-		t.Errorf("status of the failed call: %+v", failed.Status())
+		t.Errorf("failed call's span status = %+v, want an error without the host name", failed.Status())
 	}
 	if events := ended["request"].Events(); len(events) != 1 || events[0].Name != "waited" {
-		t.Errorf("events of the request: %+v", events)
+		t.Errorf("request span's events = %+v, want only waited", events)
 	}
 }
 

@@ -76,7 +76,7 @@ func TestKeyIsBoundToTenant(t *testing.T) {
 		want   bool
 	}{{unbound, true}, {own, true}, {withoutHeader, false}, {other, false}} {
 		if got := binding.HasSameTenant("createTable / hash=2"+c.stored, r); got != c.want {
-			t.Errorf("HasSameTenant(%q) = %v", c.stored, got)
+			t.Errorf("HasSameTenant(%q) = %v, want %v", c.stored, got, c.want)
 		}
 	}
 }

@@ -46,7 +46,7 @@ func TestOldRecordsMatchOnlyTheirRequest(t *testing.T) {
 		for _, body := range []string{storedBody, "{}"} {
 			r := newRequest(tables, body)
 			if got, err := r.Matches(r.Binding(), stored); got != (body == storedBody) || err != nil {
-				t.Errorf("%s with %v: Matches = %v, %v", body, stored, got, err)
+				t.Errorf("body %s with record %v: Matches = %v, %v, want %v", body, stored, got, err, body == storedBody)
 			}
 		}
 	}

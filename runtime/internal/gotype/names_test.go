@@ -19,7 +19,7 @@ func TestNames(t *testing.T) {
 		for _, name := range []string{stem, stem + "b", strings.ToUpper(stem)} {
 			want := slices.Index(known, name)
 			if got := names.Index([]byte(name)); got != want {
-				t.Errorf("Index(%q) is %d, want %d", name, got, want)
+				t.Errorf("Index(%q) = %d, want %d", name, got, want)
 			}
 			label := `"` + name + `":`
 			wantSize := len(label)
@@ -27,11 +27,11 @@ func TestNames(t *testing.T) {
 				wantSize = 0
 			}
 			if got, size := names.Match([]byte(label + `"a value of some length"`)); got != want || size != wantSize {
-				t.Errorf("Match(%s) is %d, %d, want %d, %d", label, got, size, want, wantSize)
+				t.Errorf("Match(%s) = %d, %d, want %d, %d", label, got, size, want, wantSize)
 			}
 			for end := range len(label) {
 				if got, _ := names.Match([]byte(label)[:end]); got >= 0 {
-					t.Errorf("the incomplete label %s matches", label[:end])
+					t.Errorf("Match(%s) = %d, want no match for an incomplete label", label[:end], got)
 				}
 			}
 		}
@@ -43,10 +43,10 @@ func TestMatchIgnoresNamesThatNeedEscapes(t *testing.T) {
 		var names Names
 		names.Add(name)
 		if got, _ := names.Match([]byte(`"` + name + `":"a value of some length"`)); got >= 0 {
-			t.Errorf("%q matches without escapes", name)
+			t.Errorf("Match of unescaped %q = %d, want no match", name, got)
 		}
 		if got := names.Index([]byte(name)); got != 0 {
-			t.Errorf("Index(%q) is %d", name, got)
+			t.Errorf("Index(%q) = %d, want 0", name, got)
 		}
 	}
 }

@@ -31,17 +31,17 @@ func TestDecode(t *testing.T) {
 	} {
 		header := http.Header{"Content-Encoding": {coding}}
 		if got, err := httpmsg.Decode(header, nil, body, 100); err != nil || !bytes.Equal(got, plain) {
-			t.Errorf("%s: Decode = %q, %v", coding, got, err)
+			t.Errorf("%s: Decode = %q, %v, want %q", coding, got, err, plain)
 		}
 		if _, err := httpmsg.Decode(header, nil, body, 99); err == nil {
-			t.Errorf("%s: Decode ignores the limit", coding)
+			t.Errorf("%s: Decode of a body over the limit succeeded, want an error", coding)
 		}
 		if got, err := httpmsg.Decode(header, header, plain, 100); err != nil || !bytes.Equal(got, plain) {
-			t.Errorf("%s of an outer middleware: Decode = %q, %v", coding, got, err)
+			t.Errorf("%s set by outer middleware: Decode = %q, %v, want %q", coding, got, err, plain)
 		}
 	}
 	if _, err := httpmsg.Decode(http.Header{"Content-Encoding": {"br"}}, nil, plain, 100); err == nil {
-		t.Error("Decode accepts an unsupported coding")
+		t.Error("Decode of unsupported coding br succeeded, want an error")
 	}
 }
 
@@ -50,7 +50,7 @@ func TestWithSupportedCodingsChangesOnlyItsCopy(t *testing.T) {
 		r := &http.Request{Header: http.Header{"Accept-Encoding": {offer}}}
 		got := httpmsg.WithSupportedCodings(r).Header.Get("Accept-Encoding")
 		if got != want || r.Header.Get("Accept-Encoding") != offer {
-			t.Errorf("%q becomes %q, want %q; the original has %v", offer, got, want, r.Header)
+			t.Errorf("WithSupportedCodings(%q) = %q, want %q; original header is now %v, want it unchanged", offer, got, want, r.Header)
 		}
 	}
 }
@@ -58,7 +58,7 @@ func TestWithSupportedCodingsChangesOnlyItsCopy(t *testing.T) {
 func TestIsJSON(t *testing.T) {
 	for mediaType, want := range map[string]bool{"": true, "Application/JSON; charset=utf-8": true, "application/problem+json": true, "text/html": false} {
 		if got := httpmsg.IsJSON(http.Header{"Content-Type": {mediaType}}); got != want {
-			t.Errorf("IsJSON(%q) = %v", mediaType, got)
+			t.Errorf("IsJSON(%q) = %v, want %v", mediaType, got, want)
 		}
 	}
 }
@@ -76,7 +76,7 @@ func TestFieldValues(t *testing.T) {
 	r.Header = http.Header{"F": {"header"}, "Cookie": {"f=cookie"}}
 	for _, in := range []string{"query", "header", "cookie"} {
 		if got := (httpmsg.Field{In: in, Name: "f"}).Values(r); !slices.Equal(got, []string{in}) {
-			t.Errorf("values in the %s = %q", in, got)
+			t.Errorf("Values in %s = %q, want [%q]", in, got, in)
 		}
 	}
 }
@@ -85,7 +85,7 @@ func TestLimitedCopyKeepsAllBytesOrNone(t *testing.T) {
 	c := httpmsg.LimitedCopy{Free: 2}
 	for _, want := range []string{"x", "xx", ""} {
 		if n, err := c.Write([]byte("x")); n != 1 || err != nil || string(c.Data) != want {
-			t.Errorf("Write = %d, %v and leaves %q, want %q", n, err, c.Data, want)
+			t.Errorf("Write = %d, %v with Data %q, want 1, nil with Data %q", n, err, c.Data, want)
 		}
 	}
 }

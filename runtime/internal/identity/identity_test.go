@@ -43,7 +43,7 @@ func TestSignatures(t *testing.T) {
 	} {
 		r := &http.Request{Header: http.Header{c.name: {c.value}}}
 		if identity.IsSigned(r) != c.is || identity.MayBeSigned(r) != c.mayBe {
-			t.Errorf("%v: IsSigned = %v, MayBeSigned = %v", r.Header, identity.IsSigned(r), identity.MayBeSigned(r))
+			t.Errorf("%v: IsSigned = %v, MayBeSigned = %v, want %v, %v", r.Header, identity.IsSigned(r), identity.MayBeSigned(r), c.is, c.mayBe)
 		}
 	}
 }
@@ -51,11 +51,11 @@ func TestSignatures(t *testing.T) {
 func TestWatchKeepsFirstPrincipal(t *testing.T) {
 	ctx, watch := identity.WatchPrincipal(t.Context())
 	if watch.Name() != "" || identity.Principal(ctx) != "" {
-		t.Error("a new context has a principal")
+		t.Errorf("new context: Name = %q, Principal = %q, want both empty", watch.Name(), identity.Principal(ctx))
 	}
 	ctx = identity.WithPrincipal(ctx, "alice")
 	ctx = identity.WithPrincipal(ctx, "bob")
 	if watch.Name() != "alice" || identity.Principal(ctx) != "bob" {
-		t.Errorf("the watch has %q and the context %q, want alice and bob", watch.Name(), identity.Principal(ctx))
+		t.Errorf("Name = %q, Principal = %q, want alice and bob", watch.Name(), identity.Principal(ctx))
 	}
 }

@@ -23,7 +23,7 @@ func TestOnlyReplayHeadersAreStored(t *testing.T) {
 	}
 	policy.StoredFields = []string{"location"}
 	if policy.New(201, header).Header.Get("Location") != signedURL {
-		t.Error("a header in StoredFields is not stored")
+		t.Error("New dropped or changed the Location header, want it stored because it is in StoredFields")
 	}
 }
 
@@ -43,7 +43,7 @@ func TestBodyRoundTrip(t *testing.T) {
 			t.Errorf("Body = %.20q, %v from kind %s, want %.20q from kind %s", got, err, o.Kind, body, kind)
 		}
 		if got := outcome.HasData(o); got != (body != "") {
-			t.Errorf("HasData = %v for %.20q", got, body)
+			t.Errorf("HasData = %v for body %.20q, want %v", got, body, !got)
 		}
 	}
 }
@@ -65,7 +65,7 @@ func TestBodyStoredFormats(t *testing.T) {
 	} {
 		got, err := outcome.Body(&store.Outcome{Status: 200, Header: jsonHeader(), Kind: c.kind, Payload: []byte(c.payload)})
 		if (err == nil) != c.isUsable || (string(got) == "{}") != c.isUsable {
-			t.Errorf("Body of %s %q = %q, %v", c.kind, c.payload, got, err)
+			t.Errorf("Body of %s %q = %q, %v, want usable = %t", c.kind, c.payload, got, err, c.isUsable)
 		}
 	}
 }
@@ -82,12 +82,12 @@ func TestNoteStoredFormat(t *testing.T) {
 		o := &store.Outcome{Header: http.Header{}}
 		note.AddTo(o)
 		if got := o.Header.Get("Onceberg-Replay"); got != text {
-			t.Errorf("%+v is stored as %q, want %q", note, got, text)
+			t.Errorf("AddTo stored %+v as %q, want %q", note, got, text)
 		}
 		for _, stored := range []string{text, "newer=1&" + text} {
 			o.Header.Set("Onceberg-Replay", stored)
 			if got := outcome.NoteOf(o); got != note {
-				t.Errorf("%q is read as %+v, want %+v", stored, got, note)
+				t.Errorf("NoteOf(%q) = %+v, want %+v", stored, got, note)
 			}
 		}
 	}

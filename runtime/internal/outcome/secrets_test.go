@@ -29,10 +29,10 @@ func TestRemoveSecrets(t *testing.T) {
 	} {
 		secrets := []outcome.Secret{{Pointer: c.pointer, Entries: c.entries}}
 		if got, ok := outcome.RemoveSecrets([]byte(c.body), secrets); string(got) != c.want || ok != (c.want != "") {
-			t.Errorf("%s without %s = %s, %v, want %s", c.body, c.pointer, got, ok, c.want)
+			t.Errorf("RemoveSecrets(%s, %s) = %s, %v, want %s", c.body, c.pointer, got, ok, c.want)
 		}
 		if got := outcome.HasSecret([]byte(c.body), secrets); got != (c.body != c.want) {
-			t.Errorf("HasSecret(%s, %s) = %v", c.body, c.pointer, got)
+			t.Errorf("HasSecret(%s, %s) = %v, want %v", c.body, c.pointer, got, !got)
 		}
 	}
 }
@@ -49,7 +49,7 @@ func TestPolicySelectsSecretFields(t *testing.T) {
 			pointers = append(pointers, secret.Pointer)
 		}
 		if got := strings.Join(pointers, " "); got != want {
-			t.Errorf("%+v finds %s, want %s", policy, got, want)
+			t.Errorf("SecretsIn with policy %+v = %s, want %s", policy, got, want)
 		}
 	}
 }

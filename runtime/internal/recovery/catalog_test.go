@@ -110,7 +110,7 @@ func equal[T comparable](t *testing.T, name string, got, want T) {
 func wantSuccess(t *testing.T, got *recovery.Success, body string) {
 	t.Helper()
 	if got == nil {
-		t.Fatal("the recovery has built no success")
+		t.Fatal("recovery returned nil, want a success")
 	}
 	equal(t, "status", got.Status, 200)
 	equal(t, "body", string(got.Body.Text()), body)

@@ -41,7 +41,7 @@ func TestPendingOutcomeHoldsKeyAndBlocksDuplicates(t *testing.T) {
 				advance(3 * lease)
 				n.wantState("held")
 				if isDone(running) {
-					t.Fatal("the duplicate no longer waits")
+					t.Fatal("duplicate stopped waiting, want it to wait until the outcome is stored")
 				}
 				c.then(n)
 				advance(lease)

@@ -19,10 +19,10 @@ func isDone(running reservation.Duplicate) bool {
 func wantShared(t *testing.T, running reservation.Duplicate, want *store.Outcome) {
 	t.Helper()
 	if !isDone(running) {
-		t.Fatal("the duplicate still waits")
+		t.Fatal("duplicate is still waiting, want it to be done")
 	}
 	if got := running.Outcome(); got != want {
-		t.Errorf("the duplicate gets %v, want %v", got, want)
+		t.Errorf("duplicate's Outcome = %v, want %v", got, want)
 	}
 }
 
@@ -31,12 +31,12 @@ func TestDuplicatesWaitForTheFirstRequest(t *testing.T) {
 		for _, result := range []*store.Outcome{nil, created} {
 			first, second := n.newKey(), n.newKey()
 			if _, isFirst := first.Join(); !isFirst {
-				t.Fatal("a request waits although no other request runs")
+				t.Fatal("Join reported a duplicate with no other request running, want the first request")
 			}
 			running, isFirst := second.Join()
 			second.Share(created)
 			if isFirst || isDone(running) {
-				t.Fatal("the duplicate does not wait")
+				t.Fatal("second Join is not waiting, want it to wait for the first request")
 			}
 			first.Share(result)
 			first.Share(nil)
@@ -55,7 +55,7 @@ func TestDuplicateRequiresSameKeyRequestAndPrincipal(t *testing.T) {
 	} {
 		key := keys.New(claim, nil)
 		if _, isFirst := key.Join(); !isFirst {
-			t.Errorf("%+v counts as a duplicate", claim)
+			t.Errorf("Join treated %+v as a duplicate, want a separate request", claim)
 		}
 	}
 }

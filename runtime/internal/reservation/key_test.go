@@ -79,7 +79,7 @@ func TestExpireKeepsAuditAndDelaysTakeover(t *testing.T) {
 				t.Errorf("audit = %q, want %q", got, audit)
 			}
 			if !n.reserve(n.newKey(), nil).TakenOver {
-				t.Error("the retry does not learn of the lost attempt")
+				t.Error("retry's Reserve has TakenOver = false, want true")
 			}
 		})
 	}
@@ -93,7 +93,7 @@ func TestLostAttemptCannotChangeRecord(t *testing.T) {
 		wantError(t, end.call(t.Context(), lost), store.ErrLeaseLost)
 		n.Wait()
 		if n.wantState("held").Token != retry.Claim.Token {
-			t.Error("the retry has lost the key")
+			t.Error("record no longer has the retry's token, want the retry to keep the key")
 		}
 	})
 }

@@ -17,7 +17,7 @@ func TestRenewalHoldsTheKeyAcrossAShortOutage(t *testing.T) {
 			n.wantState("held")
 		}
 		if key.StopRenewal() {
-			t.Error("the lease counts as lost")
+			t.Error("StopRenewal reported a lost lease, want it still held")
 		}
 		advance(lease)
 		n.wantState("expired")
@@ -34,7 +34,7 @@ func TestRenewalDetectsTakeover(t *testing.T) {
 		n.failsRenewal.Store(false)
 		advance(lease / 2)
 		if !key.StopRenewal() {
-			t.Error("the lease does not count as lost")
+			t.Error("StopRenewal reported a held lease, want it lost")
 		}
 		wantError(t, key.Finalize(t.Context(), created), store.ErrLeaseLost)
 	})
@@ -46,14 +46,14 @@ func TestNextPassResumesKeptKey(t *testing.T) {
 		advance(3 * lease)
 		n.wantState("held")
 		if !kept.IsWaiting() {
-			t.Error("the reservation does not wait")
+			t.Error("IsWaiting = false, want true")
 		}
 		next := n.newKey()
 		if got := n.reserve(next, kept); !got.Acquired || got.TakenOver || !next.IsKept() {
 			t.Fatalf("Reserve = %+v, IsKept = %v, want the same reservation", got, next.IsKept())
 		}
 		if kept.IsWaiting() || n.reserve(n.newKey(), kept).Acquired {
-			t.Error("the reservation can be continued twice")
+			t.Error("kept reservation can be resumed twice, want only once")
 		}
 		kept.Release()
 		n.wantState("held")

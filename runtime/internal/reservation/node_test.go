@@ -95,7 +95,7 @@ func (n *node) hold() *reservation.Key {
 	n.t.Helper()
 	key := n.newKey()
 	if !n.reserve(key, nil).Acquired {
-		n.t.Fatal("the key is not free")
+		n.t.Fatal("Reserve did not acquire the key, want it to be free")
 	}
 	return key
 }

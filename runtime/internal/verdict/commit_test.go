@@ -157,10 +157,10 @@ func TestAfterCommit(t *testing.T) {
 func TestSuccessfulCommitSkipsSearch(t *testing.T) {
 	t.Parallel()
 	facts := CommitFacts{Status: 200, Search: func() Search {
-		t.Error("the tables are loaded after a success")
+		t.Error("Search was called after a success, want no call")
 		return Search{}
 	}}
 	if v := AfterCommit(facts); v.Action != Keep {
-		t.Errorf("got %+v, want Keep", v)
+		t.Errorf("AfterCommit = %+v, want Keep", v)
 	}
 }

@@ -49,7 +49,7 @@ func once[T any](t *testing.T, value T) func() T {
 	isUsed := false
 	return func() T {
 		if isUsed {
-			t.Fatal("an expensive fact is used twice")
+			t.Fatal("an expensive fact was evaluated twice, want at most once")
 		}
 		isUsed = true
 		return value
@@ -77,7 +77,7 @@ func checkAll[S any](t *testing.T, build func(*chooser) S, decide func(S) Verdic
 		reached[v.Reason] = true
 		count++
 		if isOneOf(v.Action, StateUnknown, TryLater, Refuse, NotReplayable) && v.Message == "" {
-			t.Fatalf("the error of rule %s has no message", v.Reason)
+			t.Fatalf("rule %s returned an error without a message", v.Reason)
 		}
 		for _, i := range invariants {
 			if !i.isBroken(s, v) {
