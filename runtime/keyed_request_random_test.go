@@ -77,7 +77,7 @@ func runSimulation(t *testing.T, seed uint64, storeFailures, clients, keys int, 
 	for key, history := range s.keys {
 		if history.applied > 1 || len(history.successes) > 1 || len(history.successes) > history.applied ||
 			history.refused > 0 && history.applied > 0 {
-			s.errs = append(s.errs, fmt.Sprintf("key %s: %+v", key, *history))
+			s.errs = append(s.errs, fmt.Sprintf("key %s has history %+v, want at most one application, with a single success response and no 4xx", key, *history))
 		}
 	}
 	return s.errs
