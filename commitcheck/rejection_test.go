@@ -38,18 +38,18 @@ func TestConfirmsRefusal(t *testing.T) {
 			}
 			found, err := request.Find(load)
 			if err != nil || found.ConfirmsRefusal(a) != c.want[i] {
-				t.Errorf("%s after %+v: Find gives %t, %v", name, a, found.ConfirmsRefusal(a), err)
+				t.Errorf("%s after %+v: Find(...).ConfirmsRefusal = %t, %v, want %t", name, a, found.ConfirmsRefusal(a), err, c.want[i])
 			}
 			got, err := request.ConfirmsRefusal(a, load)
 			if got != c.want[i] || err != nil {
-				t.Errorf("%s after %+v: %t, %v", name, a, got, err)
+				t.Errorf("%s after %+v: ConfirmsRefusal = %t, %v, want %t", name, a, got, err, c.want[i])
 			}
 		}
 	}
 }
 
 // The commit appends snapshot 30 to snapshot 20. A replica may return any older version of the table.
-func TestOldTableConfirmsNoRefusal(t *testing.T) {
+func TestStaleTableDoesNotConfirmRejection(t *testing.T) {
 	t.Parallel()
 	for _, step := range []int64{0, 1} { // format version 1 has no sequence numbers
 		first, second := snapshot(10, -1, step), snapshot(20, 10, 2*step)
@@ -70,7 +70,7 @@ func TestOldTableConfirmsNoRefusal(t *testing.T) {
 			for attempts, want := range map[commitcheck.Attempts]bool{{IsConflict: true}: c.afterConflict, {MayHaveApplied: true}: c.afterDoubt} {
 				got, err := request.ConfirmsRefusal(attempts, func(commitcheck.Change) ([]byte, error) { return []byte(c.metadata), nil })
 				if got != want || err != nil {
-					t.Errorf("%s, step %d, after %+v: %t, %v", name, step, attempts, got, err)
+					t.Errorf("%s, step %d, after %+v: ConfirmsRefusal = %t, %v, want %t", name, step, attempts, got, err, want)
 				}
 			}
 		}

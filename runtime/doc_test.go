@@ -50,7 +50,7 @@ func serveCatalog(ctx context.Context, db *bun.DB, listener net.Listener) error 
 	return http.Serve(listener, e)
 }
 
-func TestExampleOfThePackageComment(t *testing.T) {
+func TestPackageDocExample(t *testing.T) {
 	t.Parallel()
 	source, err := os.ReadFile("doc_test.go")
 	if err != nil {
@@ -59,7 +59,7 @@ func TestExampleOfThePackageComment(t *testing.T) {
 	example := regexp.MustCompile(`(?ms)^func serveCatalog.*?^}\n`).FindString(strings.ReplaceAll(string(source), "\r\n", "\n"))
 	indented := regexp.MustCompile(`(?m)^(.)`).ReplaceAllString(example, "\t$1")
 	if example == "" || !strings.Contains(packageDocs(t).Doc, indented) {
-		t.Errorf("the package comment lacks this example:\n%s", example)
+		t.Errorf("the package comment is missing this example:\n%s", example)
 	}
 
 	url := startExample(t) + "/v1/namespaces/sales"
@@ -86,7 +86,7 @@ func TestExampleOfThePackageComment(t *testing.T) {
 		response.Body.Close()
 		replayed := response.Header.Get("Idempotency-Replayed")
 		if response.StatusCode != step.status || replayed != step.replayed {
-			t.Errorf("got the status %d and Idempotency-Replayed %q, want %+v", response.StatusCode, replayed, step)
+			t.Errorf("request returned %d with Idempotency-Replayed %q, want %+v", response.StatusCode, replayed, step)
 		}
 	}
 }
@@ -122,7 +122,7 @@ func startExample(t *testing.T) string {
 }
 
 // A reader finds each exported name in one of the groups of the package comment. A constant with a type counts as its type.
-func TestPackageCommentHasAllNames(t *testing.T) {
+func TestPackageDocListsAllNames(t *testing.T) {
 	t.Parallel()
 	docs := packageDocs(t)
 	var names []string
@@ -140,19 +140,19 @@ func TestPackageCommentHasAllNames(t *testing.T) {
 
 	for _, name := range names {
 		if ast.IsExported(name) && !strings.Contains(docs.Doc, "["+name+"]") {
-			t.Errorf("the package comment lacks [%s]", name)
+			t.Errorf("the package comment does not link to [%s]", name)
 		}
 	}
 }
 
-func TestCommentOfConfigHasAllFields(t *testing.T) {
+func TestConfigDocListsAllFields(t *testing.T) {
 	t.Parallel()
 	types := packageDocs(t).Types
 	index := slices.IndexFunc(types, func(typ *doc.Type) bool { return typ.Name == "Config" })
 	words := regexp.MustCompile(`\w+`).FindAllString(types[index].Doc, -1)
 	for field := range reflect.TypeFor[runtime.Config]().Fields() {
 		if !slices.Contains(words, field.Name) {
-			t.Errorf("the comment of Config lacks %s", field.Name)
+			t.Errorf("Config's doc comment does not mention %s", field.Name)
 		}
 	}
 }

@@ -72,7 +72,7 @@ func insertRecord(t *testing.T, s store.Store, binding store.Binding, final bool
 	return claim.Key
 }
 
-func TestRecordsOfOtherReleases(t *testing.T) {
+func TestRecordsAcrossReleases(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		for _, mode := range modes {
@@ -85,7 +85,7 @@ func TestRecordsOfOtherReleases(t *testing.T) {
 				server.send(r).want(200, "{}")
 				binding := server.record(r.key).Binding
 				if got := binding.Request.String(); got != test.v2 {
-					t.Errorf("%.40s: hash %s, which running nodes of an earlier release do not recognise", r.body, got)
+					t.Errorf("request hash of %.40s = %s, want %s, which earlier releases recognize", r.body, got, test.v2)
 				}
 				binding.Operation = strings.TrimSuffix(binding.Operation, " hash=2")
 				for _, hash := range []string{test.v2, test.v1} {
@@ -111,7 +111,7 @@ func TestRecordsOfOtherReleases(t *testing.T) {
 }
 
 // Two base paths can be two catalogs, also if the router removes them.
-func TestBasePathBelongsToKey(t *testing.T) {
+func TestKeyIsBoundToBasePath(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		for _, strip := range []bool{false, true} {

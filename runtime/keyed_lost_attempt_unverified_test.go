@@ -12,7 +12,7 @@ import (
 
 // A caller may create a table that it cannot read. The guard then calls no Config.Reconcile for it, and must
 // be as careful as without that hook.
-func TestReconcileDoesNotAllowSecondCreation(t *testing.T) {
+func TestReconcileDoesNotAllowDuplicateCreate(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		server, create := newServer(t, nil, func(cfg *runtime.Config) {
@@ -26,13 +26,13 @@ func TestReconcileDoesNotAllowSecondCreation(t *testing.T) {
 		sleep(30 * time.Second)
 		server.send(create).wantError(500, runtime.TypeStateUnknown)
 		if catalog.runs > 0 {
-			t.Error("the creation has run again")
+			t.Errorf("retry ran the create handler %d times, want 0", catalog.runs)
 		}
 	})
 }
 
 // The table is still there after the second run, so the handler's silence is no success.
-func TestSilentRerunOfUnverifiedDropIsNoSuccess(t *testing.T) {
+func TestSilentRerunOfUnverifiedDropIsUnknown(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		server := newServer(t, nil, func(cfg *runtime.Config) {
@@ -52,7 +52,7 @@ func TestSilentRerunOfUnverifiedDropIsNoSuccess(t *testing.T) {
 		server.send(drop).want(500, "{}")
 		server.send(drop).wantError(500, runtime.TypeStateUnknown)
 		if server.isRecorded(drop.key) {
-			t.Error("the silence is stored as a success")
+			t.Error("the handler's empty response was stored as a success, want no stored outcome")
 		}
 	})
 }

@@ -37,7 +37,7 @@ func cutAudit(length int) func(*store.Claim) {
 
 // A creation is applied, and its table is renamed before the retry. So the name is free again, and only
 // the record can show that a second run would create the table twice.
-func TestWeakStoreCausesNoSecondCreation(t *testing.T) {
+func TestWeakStoreDoesNotDuplicateCreate(t *testing.T) {
 	t.Parallel()
 	for name, weak := range map[string]weakStore{
 		"complete store":     {},
@@ -66,7 +66,7 @@ func TestWeakStoreCausesNoSecondCreation(t *testing.T) {
 					server.send(create).wantError(500, runtime.TypeStateUnknown)
 				}
 				if catalog.runs > 0 {
-					t.Errorf("%s, crash %t: the creation has run again", name, crashes)
+					t.Errorf("%s, crash %t: retries ran the create handler %d times, want 0", name, crashes, catalog.runs)
 				}
 			})
 		}
@@ -75,7 +75,7 @@ func TestWeakStoreCausesNoSecondCreation(t *testing.T) {
 
 // The retry's own evidence describes the new table. A later retry must not take it for the dropped table,
 // also if it reaches a node whose store honours NoTakeover.
-func TestUnaskedTakeoverLeavesNoFalseEvidence(t *testing.T) {
+func TestUnrequestedTakeoverLeavesNoFalseEvidence(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		weak := &weakStore{Store: newMemory(t), claim: ignoreNoTakeover}
@@ -89,13 +89,13 @@ func TestUnaskedTakeoverLeavesNoFalseEvidence(t *testing.T) {
 		weak.claim = nil
 		server.send(drop).wantError(500, runtime.TypeStateUnknown)
 		if catalog.runs > 0 {
-			t.Error("the retry has dropped the new table")
+			t.Errorf("retries ran the drop handler %d times on the new table, want 0", catalog.runs)
 		}
 	})
 }
 
 // storetest accepts a store that keeps only 64 bytes of Audit.
-func TestDropProgressesWithShortAudit(t *testing.T) {
+func TestDropProgressesWithTruncatedAudit(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		server := newServerWithStore(t, &weakStore{Store: newMemory(t), claim: cutAudit(64)}, nil)

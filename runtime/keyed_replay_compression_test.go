@@ -9,7 +9,7 @@ import (
 )
 
 // A channel that one synctest.Test has created would crash the next. The large body has several blocks.
-func TestCompressionSharesNoChannel(t *testing.T) {
+func TestCompressionDoesNotShareChannels(t *testing.T) {
 	t.Parallel()
 	for _, size := range []int{2 << 10, 300 << 10, 2 << 10} {
 		synctest.Test(t, func(t *testing.T) {
@@ -18,7 +18,7 @@ func TestCompressionSharesNoChannel(t *testing.T) {
 			server.send(r).want(200, body)
 			server.send(r).wantReplay(200, body)
 			if got := server.record(r.key).Outcome.Kind; got != store.KindZstd {
-				t.Errorf("a body of %d bytes is stored as %s", size, got)
+				t.Errorf("body of %d bytes was stored as %s, want %s", size, got, store.KindZstd)
 			}
 		})
 	}

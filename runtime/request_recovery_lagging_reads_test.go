@@ -39,7 +39,7 @@ func protectedCatalog(t *testing.T, table string, options ...func(*runtime.Confi
 }
 
 // The commit is applied and gets 500, so its second run conflicts with it.
-func TestOldTableProvesNoConflict(t *testing.T) {
+func TestStaleTableDoesNotProveConflict(t *testing.T) {
 	t.Parallel()
 	for _, shown := range []int{1, 2} {
 		for key, rule := range map[bool]string{true: "rerun-refused", false: "other-run-may-apply"} {
@@ -56,7 +56,7 @@ func TestOldTableProvesNoConflict(t *testing.T) {
 				o.wantReport(commit, status, rule, event)
 				catalog.table = chainUpTo(3)
 				if got := o.send(commit); got.Code != 200 {
-					t.Errorf("after the replica has caught up: got %d %s", got.Code, got.Body)
+					t.Errorf("retry after the replica caught up returned %d %s, want 200", got.Code, got.Body)
 				}
 			})
 		}
@@ -64,7 +64,7 @@ func TestOldTableProvesNoConflict(t *testing.T) {
 }
 
 // Only a schema that is newer than the client's shows that the conflict is with a rival.
-func TestConflictOfSchemaChangeNeedsNewerTable(t *testing.T) {
+func TestSchemaConflictRequiresNewerTable(t *testing.T) {
 	t.Parallel()
 	for schema, want := range map[int]int{0: 500, 1: 500, 2: 409} {
 		synctest.Test(t, func(t *testing.T) {
@@ -131,14 +131,15 @@ func TestPurgeAfterFailedRead(t *testing.T) {
 			sleep(3 * time.Second)
 			catalog.status, catalog.readStatus = 204, c.readStatus
 			if got := o.send(drop); got.Code != c.want || (catalog.runs == 2) != (c.want == 204) {
-				t.Errorf("%s: got %d %s after %d runs, want %d", name, got.Code, got.Body, catalog.runs, c.want)
+				t.Errorf("%s: retry returned %d %s after %d runs, want %d", name, got.Code, got.Body, catalog.runs, c.want)
 			}
 		})
 	}
 }
 
-// The read right after the attempt shows that the table is gone. So an older table of that name is another table.
-func TestDropSparesTableThatGotTheName(t *testing.T) {
+// The subrequest right after the attempt shows that the table is gone. So an older table of that
+// name is another table.
+func TestDropSparesTableThatReusedName(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		o, catalog := protectedCatalog(t, tableOf("other", 1, ""))

@@ -13,7 +13,7 @@ import (
 )
 
 // A refusal becomes "commit state unknown" only for a commit that may have been applied.
-func TestRefusedRetry(t *testing.T) {
+func TestRejectedRetry(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		commit := request{path: tablePath, user: "alice"}
@@ -45,10 +45,10 @@ func TestRefusedRetry(t *testing.T) {
 			test.retry.key, refusal, s.loadErr = test.first.key, errors.New("private"), test.loadErr
 			typ := map[int]string{403: "ForbiddenException", 500: runtime.TypeStateUnknown}[test.want]
 			if got := server.send(test.retry).wantType(typ); got.Code != test.want || strings.Contains(got.Body.String(), "private") {
-				t.Errorf("%s: got %d %s, want %d", name, got.Code, got.Body, test.want)
+				t.Errorf("%s: retry returned %d %s, want %d without the private cause", name, got.Code, got.Body, test.want)
 			}
 			if log := server.lines.String(); test.loadErr != nil && !strings.Contains(log, test.loadErr.Error()) {
-				t.Errorf("%s: the log lacks the error of the store:\n%s", name, log)
+				t.Errorf("%s: log = %q, want it to contain the store's error", name, log)
 			}
 			server.wantRuns(1)
 		}
@@ -78,7 +78,7 @@ func TestRefuseRerun(t *testing.T) {
 }
 
 // DuckDB and Java delete the files of a commit after a 403, also if it is the repetition of a success.
-func TestAuthorizeRefusesRepetitionWithoutKey(t *testing.T) {
+func TestAuthorizeRejectsKeylessRetry(t *testing.T) {
 	t.Parallel()
 	java, duckDB := http.Header{"X-Client-Version": {"Apache Iceberg 1.10.0"}}, http.Header{"User-Agent": {"duckdb/v1.5.5"}}
 	commit := func(client http.Header, snapshot int) request {

@@ -20,7 +20,7 @@ func wantError(t *testing.T, input string, err error, status int, message string
 	t.Helper()
 	e, ok := errors.AsType[*runtime.Error](err)
 	if !ok || e.Status != status || !strings.Contains(e.Message, message) {
-		t.Errorf("%s: %v, want %d %s", input, err, status, message)
+		t.Errorf("reading %s returned %v, want %d %s", input, err, status, message)
 		return
 	}
 	if regexp.MustCompile(`\bGo\b|struct|int64|int32|float64|\[\]|unmarshal|json:`).MatchString(e.Message) {
@@ -49,16 +49,16 @@ func TestDecodeJSON(t *testing.T) {
 	var got item
 	err := readBody(jsonType, []byte(` {"name":"\ud83e\uddca\\ud800","count":7} `), nil, "", &got)
 	if err != nil || got.Name != `🧊\ud800` || *got.Count != 7 {
-		t.Errorf("%v, %+v", err, got)
+		t.Errorf("readBody = %+v, %v, want the unescaped name and count 7", got, err)
 	}
 	for body, message := range map[string]string{
 		`{"name":`:                "Request body is not valid JSON: unexpected end of JSON input at byte 8",
 		`{} {}`:                   "Request body is not valid JSON",
 		`{"name":NaN}`:            "Request body is not valid JSON",
 		"{\"name\":\"\xc3\x28\"}": "Request body is not valid UTF-8",
-		`{"name":"\ud800"}`:       "half a surrogate pair",
-		`{"name":"\udc00\ud800"}`: "half a surrogate pair",
-		`{"\uD83Ex":1}`:           "half a surrogate pair",
+		`{"name":"\ud800"}`:       "unpaired surrogate",
+		`{"name":"\udc00\ud800"}`: "unpaired surrogate",
+		`{"\uD83Ex":1}`:           "unpaired surrogate",
 		`{"name":1}`:              "Field /name must be a string, not an integer",
 		`{"count":3000000000}`:    "Field /count is out of range",
 		`{"inner":{"tags":{}}}`:   "Field /inner/tags must be an array, not an object",
@@ -90,7 +90,7 @@ func TestDecodeForm(t *testing.T) {
 		}
 		err := readBody(formType, []byte(body), shapes, "Item", &got)
 		if diff := cmp.Diff(wanted, got); diff != "" || err != nil {
-			t.Errorf("%s: %v (-want +got)\n%s", body, err, diff)
+			t.Errorf("readBody(%s) returned error %v, want nil; form (-want +got):\n%s", body, err, diff)
 		}
 	}
 	var union map[string]any
@@ -98,11 +98,11 @@ func TestDecodeForm(t *testing.T) {
 		t.Error(err)
 	}
 	if diff := cmp.Diff(map[string]any{"a": "1", "b": []any{"2", "3"}}, union); diff != "" {
-		t.Errorf("(-want +got)\n%s", diff)
+		t.Errorf("decoded union (-want +got):\n%s", diff)
 	}
 	for body, message := range map[string]string{
-		"a=%zz":          "Request body is not a valid form in UTF-8",
-		"name=%ff":       "Request body is not a valid form in UTF-8",
+		"a=%zz":          "Request body is not valid UTF-8 form data",
+		"name=%ff":       "Request body is not valid UTF-8 form data",
 		"count=1":        "Field /name is required",
 		"name=n&count=x": "Field /count must be an integer, not a string",
 		"name=n&name=m":  "Field /name must be a string, not an array",

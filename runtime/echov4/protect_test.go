@@ -7,13 +7,13 @@ import (
 	"github.com/labstack/echo/v4"
 )
 
-// A later version of Echo may rename the list of its middlewares, or change its type.
-func TestUnknownListOfMiddlewaresCausesNoPanic(t *testing.T) {
+// A later version of Echo may rename its middleware list, or change its type.
+func TestUnknownMiddlewareFieldDoesNotPanic(t *testing.T) {
 	other := reflect.ValueOf(&struct{ premiddleware []string }{[]string{"a", "b"}}).Elem()
 	if moveLastToFront(other.FieldByName("premiddleware")) || moveLastToFront(other.FieldByName("missing")) {
-		t.Error("an unknown field counts as the list")
+		t.Error("moveLastToFront = true for a missing or mistyped field, want false")
 	}
 	if !prepend(echo.New(), func(next echo.HandlerFunc) echo.HandlerFunc { return next }) {
-		t.Error("the list of this version is not found")
+		t.Error("prepend = false for this version of Echo, want true")
 	}
 }

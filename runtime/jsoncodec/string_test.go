@@ -8,7 +8,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
-func TestEveryByteAtEveryPositionOfAString(t *testing.T) {
+func TestMarshalStringWithEveryByteAtEveryPosition(t *testing.T) {
 	t.Parallel()
 	const letters = "abcdefghijklmnopqrstuvwxyz"
 	for size := range len(letters) {
@@ -21,7 +21,7 @@ func TestEveryByteAtEveryPositionOfAString(t *testing.T) {
 				encoder.Encode(text)
 				got, err := jsoncodec.Marshal(text)
 				if err != nil || string(got)+"\n" != want.String() {
-					t.Fatalf("%q: %s, %v, want %s", text, got, err, &want)
+					t.Fatalf("Marshal(%q) = %s, %v, want %s", text, got, err, &want)
 				}
 			}
 		}

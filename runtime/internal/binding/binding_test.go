@@ -33,7 +33,7 @@ func newForm(boundary, content string) *binding.Request {
 	return r
 }
 
-func TestWhichRequestIsARetry(t *testing.T) {
+func TestMatchesRecognizesRetries(t *testing.T) {
 	plain := newRequest(tables, "")
 	otherOperation := newRequest(tables, "")
 	otherOperation.OperationID = "other"
@@ -63,7 +63,7 @@ func TestWhichRequestIsARetry(t *testing.T) {
 	}
 }
 
-func TestAKeyBelongsToItsTenant(t *testing.T) {
+func TestKeyIsBoundToTenant(t *testing.T) {
 	r := newRequest(tables, "").HTTP
 	unbound := binding.Tenant(r, nil)
 	withoutHeader := binding.Tenant(r, []string{"x-org"})
@@ -76,7 +76,7 @@ func TestAKeyBelongsToItsTenant(t *testing.T) {
 		want   bool
 	}{{unbound, true}, {own, true}, {withoutHeader, false}, {other, false}} {
 		if got := binding.HasSameTenant("createTable / hash=2"+c.stored, r); got != c.want {
-			t.Errorf("HasSameTenant(%q) = %v", c.stored, got)
+			t.Errorf("HasSameTenant(%q) = %v, want %v", c.stored, got, c.want)
 		}
 	}
 }

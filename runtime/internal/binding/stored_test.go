@@ -23,7 +23,7 @@ func storedBinding(suffix, request string) store.Binding {
 	return stored
 }
 
-func TestStoredFormOfABinding(t *testing.T) {
+func TestBindingStoredFormat(t *testing.T) {
 	for _, c := range []struct {
 		request      *binding.Request
 		suffix, hash string
@@ -41,18 +41,18 @@ func TestStoredFormOfABinding(t *testing.T) {
 	}
 }
 
-func TestRecordsOfEarlierReleasesMatchOnlyTheirRequest(t *testing.T) {
+func TestOldRecordsMatchOnlyTheirRequest(t *testing.T) {
 	for _, stored := range []store.Binding{storedBinding("", hashV1), storedBinding("", hashV2), storedBinding(" hash=2 tenant=X-Org=1", hashV2)} {
 		for _, body := range []string{storedBody, "{}"} {
 			r := newRequest(tables, body)
 			if got, err := r.Matches(r.Binding(), stored); got != (body == storedBody) || err != nil {
-				t.Errorf("%s with %v: Matches = %v, %v", body, stored, got, err)
+				t.Errorf("body %s with record %v: Matches = %v, %v, want %v", body, stored, got, err, body == storedBody)
 			}
 		}
 	}
 }
 
-func TestAnUnknownVersionIsAnErrorAndNoMismatch(t *testing.T) {
+func TestUnknownHashVersionIsAnError(t *testing.T) {
 	r := newRequest(tables, storedBody)
 	if got, err := r.Matches(r.Binding(), storedBinding(" hash=99", hashV1)); got || err == nil {
 		t.Errorf("Matches = %v, %v, want an error", got, err)

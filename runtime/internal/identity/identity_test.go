@@ -11,7 +11,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/identity"
 )
 
-func TestCredentialsHaveOnlyTheFieldsThatIdentifyTheSender(t *testing.T) {
+func TestCredentialsIncludeOnlyIdentifyingFields(t *testing.T) {
 	r := httptest.NewRequest("POST", "/?access_token=q&page=2", nil)
 	for _, name := range []string{"Authorization", "X-Api-Key", "Idempotency-Key", "User-Agent", "Content-Type", "X-Request-Id"} {
 		r.Header.Set(name, "h")
@@ -23,7 +23,7 @@ func TestCredentialsHaveOnlyTheFieldsThatIdentifyTheSender(t *testing.T) {
 	}
 }
 
-func TestAPasswordComesWithASecretOfTheProcess(t *testing.T) {
+func TestBasicAuthCredentialsIncludeProcessSecret(t *testing.T) {
 	r := httptest.NewRequest("POST", "/", nil)
 	r.SetBasicAuth("alice", "guessable")
 	if got := identity.Credentials(r); len(got) != 2 || !slices.Equal(got, identity.Credentials(r)) {
@@ -43,19 +43,19 @@ func TestSignatures(t *testing.T) {
 	} {
 		r := &http.Request{Header: http.Header{c.name: {c.value}}}
 		if identity.IsSigned(r) != c.is || identity.MayBeSigned(r) != c.mayBe {
-			t.Errorf("%v: IsSigned = %v, MayBeSigned = %v", r.Header, identity.IsSigned(r), identity.MayBeSigned(r))
+			t.Errorf("%v: IsSigned = %v, MayBeSigned = %v, want %v, %v", r.Header, identity.IsSigned(r), identity.MayBeSigned(r), c.is, c.mayBe)
 		}
 	}
 }
 
-func TestAWatchGetsTheFirstPrincipal(t *testing.T) {
+func TestWatchKeepsFirstPrincipal(t *testing.T) {
 	ctx, watch := identity.WatchPrincipal(t.Context())
 	if watch.Name() != "" || identity.Principal(ctx) != "" {
-		t.Error("a new context has a principal")
+		t.Errorf("new context: Name = %q, Principal = %q, want both empty", watch.Name(), identity.Principal(ctx))
 	}
 	ctx = identity.WithPrincipal(ctx, "alice")
 	ctx = identity.WithPrincipal(ctx, "bob")
 	if watch.Name() != "alice" || identity.Principal(ctx) != "bob" {
-		t.Errorf("the watch has %q and the context %q, want alice and bob", watch.Name(), identity.Principal(ctx))
+		t.Errorf("Name = %q, Principal = %q, want alice and bob", watch.Name(), identity.Principal(ctx))
 	}
 }

@@ -12,7 +12,7 @@ import (
 
 func jsonHeader() http.Header { return http.Header{"Content-Type": {"application/json"}} }
 
-func TestOnlyTheHeadersForAReplayAreStored(t *testing.T) {
+func TestOnlyReplayHeadersAreStored(t *testing.T) {
 	policy := outcome.Policy{Headers: []string{"X-Declared", "Content-Length"}}
 	header := http.Header{"ETag": {"1"}, "X-Declared": {"2"}, "Set-Cookie": {"3"}, "Content-Length": {"4"}, "Location": {signedURL}}
 	got := policy.New(201, header)
@@ -23,11 +23,11 @@ func TestOnlyTheHeadersForAReplayAreStored(t *testing.T) {
 	}
 	policy.StoredFields = []string{"location"}
 	if policy.New(201, header).Header.Get("Location") != signedURL {
-		t.Error("a header in StoredFields is not stored")
+		t.Error("New dropped or changed the Location header, want it stored because it is in StoredFields")
 	}
 }
 
-func TestABodyReturnsUnchanged(t *testing.T) {
+func TestBodyRoundTrip(t *testing.T) {
 	for body, kind := range map[string]store.Kind{
 		"":                        "body",
 		`{ "a": 1 }`:              "body",
@@ -43,12 +43,12 @@ func TestABodyReturnsUnchanged(t *testing.T) {
 			t.Errorf("Body = %.20q, %v from kind %s, want %.20q from kind %s", got, err, o.Kind, body, kind)
 		}
 		if got := outcome.HasData(o); got != (body != "") {
-			t.Errorf("HasData = %v for %.20q", got, body)
+			t.Errorf("HasData = %v for body %.20q, want %v", got, body, !got)
 		}
 	}
 }
 
-func TestStoredFormsOfABody(t *testing.T) {
+func TestBodyStoredFormats(t *testing.T) {
 	const frame = "\x28\xb5\x2f\xfd\x20\x02\x11\x00\x00{}"
 	for _, c := range []struct {
 		kind     store.Kind
@@ -65,13 +65,13 @@ func TestStoredFormsOfABody(t *testing.T) {
 	} {
 		got, err := outcome.Body(&store.Outcome{Status: 200, Header: jsonHeader(), Kind: c.kind, Payload: []byte(c.payload)})
 		if (err == nil) != c.isUsable || (string(got) == "{}") != c.isUsable {
-			t.Errorf("Body of %s %q = %q, %v", c.kind, c.payload, got, err)
+			t.Errorf("Body of %s %q = %q, %v, want usable = %t", c.kind, c.payload, got, err, c.isUsable)
 		}
 	}
 }
 
 // Records survive upgrades, so these strings must not change.
-func TestStoredFormOfANote(t *testing.T) {
+func TestNoteStoredFormat(t *testing.T) {
 	for text, note := range map[string]outcome.Note{
 		"":                                     {},
 		"anonymous=1":                          {WasAnonymous: true},
@@ -82,12 +82,12 @@ func TestStoredFormOfANote(t *testing.T) {
 		o := &store.Outcome{Header: http.Header{}}
 		note.AddTo(o)
 		if got := o.Header.Get("Onceberg-Replay"); got != text {
-			t.Errorf("%+v is stored as %q, want %q", note, got, text)
+			t.Errorf("AddTo stored %+v as %q, want %q", note, got, text)
 		}
 		for _, stored := range []string{text, "newer=1&" + text} {
 			o.Header.Set("Onceberg-Replay", stored)
 			if got := outcome.NoteOf(o); got != note {
-				t.Errorf("%q is read as %+v, want %+v", stored, got, note)
+				t.Errorf("NoteOf(%q) = %+v, want %+v", stored, got, note)
 			}
 		}
 	}

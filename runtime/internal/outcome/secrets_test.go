@@ -29,15 +29,15 @@ func TestRemoveSecrets(t *testing.T) {
 	} {
 		secrets := []outcome.Secret{{Pointer: c.pointer, Entries: c.entries}}
 		if got, ok := outcome.RemoveSecrets([]byte(c.body), secrets); string(got) != c.want || ok != (c.want != "") {
-			t.Errorf("%s without %s = %s, %v, want %s", c.body, c.pointer, got, ok, c.want)
+			t.Errorf("RemoveSecrets(%s, %s) = %s, %v, want %s", c.body, c.pointer, got, ok, c.want)
 		}
 		if got := outcome.HasSecret([]byte(c.body), secrets); got != (c.body != c.want) {
-			t.Errorf("HasSecret(%s, %s) = %v", c.body, c.pointer, got)
+			t.Errorf("HasSecret(%s, %s) = %v, want %v", c.body, c.pointer, got, !got)
 		}
 	}
 }
 
-func TestThePolicyDecidesWhichMembersAreSecrets(t *testing.T) {
+func TestPolicySelectsSecretFields(t *testing.T) {
 	const body = `{"a/b":["plain","` + signedURL + `"],"s3.secret-access-key":"x","config":{"token":"x","region":"r"},"storage-credentials":[{}]}`
 	for want, policy := range map[string]outcome.Policy{
 		"/a~1b/1 /s3.secret-access-key":                                    {},
@@ -49,7 +49,7 @@ func TestThePolicyDecidesWhichMembersAreSecrets(t *testing.T) {
 			pointers = append(pointers, secret.Pointer)
 		}
 		if got := strings.Join(pointers, " "); got != want {
-			t.Errorf("%+v finds %s, want %s", policy, got, want)
+			t.Errorf("SecretsIn with policy %+v = %s, want %s", policy, got, want)
 		}
 	}
 }

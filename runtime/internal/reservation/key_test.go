@@ -39,7 +39,7 @@ func TestOnlyOneAttemptHoldsAKey(t *testing.T) {
 	})
 }
 
-func TestAnAttemptEndsAlthoughItsClientHasLeft(t *testing.T) {
+func TestAttemptEndsAfterClientDisconnects(t *testing.T) {
 	forEachEnding(t, func(t *testing.T, n *node, end ending) {
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
@@ -54,7 +54,7 @@ func TestAnAttemptEndsAlthoughItsClientHasLeft(t *testing.T) {
 	})
 }
 
-func TestRetriesGetTheOutcomeUntilTheRetentionEnds(t *testing.T) {
+func TestRetriesGetOutcomeUntilRecordExpires(t *testing.T) {
 	onNode(t, func(t *testing.T, n *node) {
 		wantError(t, n.hold().Finalize(t.Context(), created), nil)
 		advance(retain - time.Second)
@@ -66,7 +66,7 @@ func TestRetriesGetTheOutcomeUntilTheRetentionEnds(t *testing.T) {
 	})
 }
 
-func TestExpireLeavesTheAuditForARetryAfterTheDelay(t *testing.T) {
+func TestExpireKeepsAuditAndDelaysTakeover(t *testing.T) {
 	for _, audit := range []string{"first", "new"} {
 		onNode(t, func(t *testing.T, n *node) {
 			key := n.newKey()
@@ -79,13 +79,13 @@ func TestExpireLeavesTheAuditForARetryAfterTheDelay(t *testing.T) {
 				t.Errorf("audit = %q, want %q", got, audit)
 			}
 			if !n.reserve(n.newKey(), nil).TakenOver {
-				t.Error("the retry does not learn of the lost attempt")
+				t.Error("retry's Reserve has TakenOver = false, want true")
 			}
 		})
 	}
 }
 
-func TestALostAttemptCannotChangeTheRecord(t *testing.T) {
+func TestLostAttemptCannotChangeRecord(t *testing.T) {
 	forEachEnding(t, func(t *testing.T, n *node, end ending) {
 		lost := n.hold()
 		advance(lease)
@@ -93,7 +93,7 @@ func TestALostAttemptCannotChangeTheRecord(t *testing.T) {
 		wantError(t, end.call(t.Context(), lost), store.ErrLeaseLost)
 		n.Wait()
 		if n.wantState("held").Token != retry.Claim.Token {
-			t.Error("the retry has lost the key")
+			t.Error("record no longer has the retry's token, want the retry to keep the key")
 		}
 	})
 }

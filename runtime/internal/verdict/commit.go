@@ -146,7 +146,7 @@ func AfterCommit(f CommitFacts) Verdict {
 
 	// This client deletes its files immediately after a 502, but retries first after a 500.
 	case f.Status == http.StatusBadGateway && f.DeletesAfterAnyError:
-		return Verdict{Action: StateUnknown, Reason: "bad-gateway", Message: "The commit has failed; it is unknown whether it was applied"}
+		return Verdict{Action: StateUnknown, Reason: "bad-gateway", Message: "The commit ended with an error; it is unknown whether it was applied"}
 
 	// A 5xx or an empty 200 doesn't claim that the commit failed.
 	case !is3xx4xxOr501(f.Status):
@@ -168,19 +168,20 @@ func AfterCommit(f CommitFacts) Verdict {
 	case s.Presence == Undone, s.Presence == InPart:
 		return Verdict{
 			Action: StateUnknown, Reason: "commit-not-in-effect",
-			Message: "This commit was applied before, but not all of its updates are in effect",
+			Message: "This commit was already applied, but not all of its updates are in effect",
 		}
 
-	// This run may have changed some tables before the conflict, and the reads don't rule that out.
+	// This run may have changed some tables before the conflict, and the subrequests don't rule
+	// that out.
 	case isConflict && s.TableByTable && s.mayMissCommit():
 		return Verdict{
 			Action: StateUnknown, Reason: "transaction-unchecked",
-			Message: "The transaction is refused, but some of its tables may have been changed",
+			Message: "The transaction was rejected, but some of its tables may have been changed",
 		}
 
 	// A handler that retries its own write after a lost response conflicts with itself, which only
-	// a read can detect. A 503 would release the key, and the retry wouldn't know that the commit
-	// may have been applied.
+	// a subrequest can detect. A 503 would release the key, and the retry wouldn't know that the
+	// commit may have been applied.
 	case isConflict && f.IsFirst && s.Read == ReadFailed:
 		return Verdict{Action: StateUnknown, Reason: "conflict-unchecked", Message: messageUnchecked}
 
@@ -190,7 +191,7 @@ func AfterCommit(f CommitFacts) Verdict {
 	case f.IsFirst && !s.OtherMayApply && !(s.IsTransaction && f.mayBeHidden(s)):
 		return Verdict{Action: Keep, Reason: "only-attempt"}
 
-	// The request may be a retry of an applied commit. A later read can tell.
+	// The request may be a retry of an applied commit. A later subrequest can tell.
 	case s.Read == ReadFailed:
 		return Verdict{Action: TryLater, Reason: "table-unreadable", Message: messageUnchecked}
 
@@ -211,8 +212,8 @@ func AfterCommit(f CommitFacts) Verdict {
 	case f.mayBeHidden(s):
 		return Verdict{Action: StateUnknown, Reason: "history-expired", Message: messageMayBeApplied}
 
-	// The request may be a retry of a commit that another node applied. A read with a fresh token
-	// can tell.
+	// The request may be a retry of a commit that another node applied. A subrequest with a fresh
+	// token can tell.
 	case s.MayHaveExpired && !rejectsCaller(f.Status):
 		return Verdict{Action: TryLater, Reason: "table-unreadable", Message: messageUnchecked}
 	}
@@ -249,8 +250,8 @@ func rejectsCaller(status int) bool {
 }
 
 const (
-	messageUnchecked    = "The commit is refused, but the table cannot be read to find out whether it was applied before"
-	messageMayBeApplied = "The commit is refused, but it may have been applied before"
+	messageUnchecked    = "The commit was rejected, but the table could not be loaded to check whether it was already applied"
+	messageMayBeApplied = "The commit was rejected, but it may have been applied before"
 )
 
 // mayBeHidden reports whether expired snapshots may hide the commit, because neither the handler

@@ -54,7 +54,7 @@ func (s commitSituation) isNeverApplied() bool {
 		return !s.found.OtherMayApply || s.failsRequirement
 	}
 	// Rejecting the only attempt is truthful if the catalog applies requests atomically. However, a
-	// handler can conflict with its own change, which a failed read may hide.
+	// handler can conflict with its own change, which a failed subrequest may hide.
 	mayHideChange := s.Status == 409 && s.found.Read == ReadFailed
 	return s.IsFirst && !s.isApplied() && !s.found.TableByTable && !mayHideChange
 }
@@ -154,13 +154,13 @@ func TestAfterCommit(t *testing.T) {
 	})
 }
 
-func TestSuccessOfCommitNeedsNoSearch(t *testing.T) {
+func TestSuccessfulCommitSkipsSearch(t *testing.T) {
 	t.Parallel()
 	facts := CommitFacts{Status: 200, Search: func() Search {
-		t.Error("the tables are loaded after a success")
+		t.Error("Search was called after a success, want no call")
 		return Search{}
 	}}
 	if v := AfterCommit(facts); v.Action != Keep {
-		t.Errorf("got %+v, want Keep", v)
+		t.Errorf("AfterCommit = %+v, want Keep", v)
 	}
 }
