@@ -38,7 +38,7 @@ func (t *Transport) newCommitLoop(l *retryLoop, lookup *commitLookup, digest str
 	return &commitLoop{retryLoop: l, lookup: lookup, transport: t, digest: digest, cause: errSentBefore}
 }
 
-var errSentBefore = errors.New("the same commit was sent before")
+var errSentBefore = errors.New("the same commit was already sent")
 
 // resolve returns the catalog's response, or one synthesized from what the tables prove.
 func (c *commitLoop) resolve() (*http.Response, error) {
@@ -323,7 +323,7 @@ func (c *commitLoop) respond(found finding) *http.Response {
 	switch {
 	case found.Superseded:
 		return newResponse(c.request, http.StatusConflict, []byte(`{"error":{"code":409,"type":"CommitFailedException",`+
-			`"message":"Commit failed: another snapshot has the sequence number of this commit"}}`))
+			`"message":"Commit failed: another snapshot has taken this commit's sequence number"}}`))
 	case c.standard.IsTransaction():
 		return newResponse(c.request, http.StatusNoContent, nil)
 	}

@@ -16,18 +16,18 @@ var (
 	ErrAttempts = errors.New("no attempts left")
 	// ErrLifetime means that the key would expire before the next attempt. Retrying with an expired
 	// key could apply the request twice.
-	ErrLifetime = errors.New("the key expires before the next attempt")
+	ErrLifetime = errors.New("the key would expire before the next attempt")
 )
 
 // ErrUnresolved is an Error's reason when Options.ResolveCommits checked the table but could not
 // determine the commit's outcome. It is safe to resend the same commit through the same Transport.
-var ErrUnresolved = errors.New("the table does not prove the outcome of the commit")
+var ErrUnresolved = errors.New("cannot determine the commit's outcome from the table")
 
 // ErrBodyTooLarge means that a request was not sent because its body is larger than
 // Options.MaxBuffer and has no GetBody.
 var ErrBodyTooLarge = errors.New("request body too large to retry")
 
-var errDeadline = fmt.Errorf("the deadline ends before the next attempt: %w", context.DeadlineExceeded)
+var errDeadline = fmt.Errorf("the deadline would pass before the next attempt: %w", context.DeadlineExceeded)
 
 // Error is returned when a mutation or a retried read gets no final response. http.Client wraps it
 // in a *url.Error, so use errors.As or [IsStateUnknown].

@@ -314,7 +314,7 @@ type mutation struct {
 	name        string
 	drop        bool
 	exists      bool // the namespace exists before
-	slow        bool // beside a concurrent duplicate, the handler runs until the server has refused that duplicate
+	slow        bool // beside a concurrent duplicate, the handler runs until the server has rejected that duplicate
 	faults      []clienttest.Fault
 	nextAttempt int
 }
@@ -376,7 +376,7 @@ func checkMutations(
 		if m == nil || r.Method == http.MethodGet {
 			return clienttest.Fault{}
 		}
-		// The client's pauses take no time. A request that has caused one refusal ends before the next attempt.
+		// The client's pauses take no time. A request that has caused one rejection ends before the next attempt.
 		select {
 		case <-c.requestsOf(m.String()).responded:
 			c.requestsOf(m.String()).awaitEnd()
@@ -428,11 +428,11 @@ func checkMutations(
 	}
 }
 
-// With enough attempts, each mutation succeeds and is applied once, or is refused by the
+// With enough attempts, each mutation succeeds and is applied once, or is rejected by the
 // operation and not applied.
 func TestAppliedOnce(t *testing.T) {
 	t.Parallel()
-	// Each fault costs an attempt, and can leave a request behind that causes the refusal of one more.
+	// Each fault costs an attempt, and can leave a request behind that causes the rejection of one more.
 	const enoughAttempts = 2*maxFaults + 1
 	rapid.Check(t, func(rt *rapid.T) {
 		checkMutations(rt, t, allFaults(), enoughAttempts, func(m *mutation, status int, err error, applied int) string {
@@ -450,7 +450,7 @@ func TestAppliedOnce(t *testing.T) {
 	})
 }
 
-// With few attempts, and gateways that refuse requests, the outcome can be unknown. The
+// With few attempts, and gateways that reject requests, the outcome can be unknown. The
 // Transport never reports a wrong outcome.
 func TestNoWrongOutcome(t *testing.T) {
 	t.Parallel()

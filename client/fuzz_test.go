@@ -12,7 +12,7 @@ import (
 	"github.com/onceberg/onceberg/client"
 )
 
-// The caller gets any configuration unchanged. The next mutation is sent, or refused with an
+// The caller gets any configuration unchanged. The next mutation is sent, or rejected with an
 // Error.
 func FuzzConfig(f *testing.F) {
 	for _, seed := range []string{

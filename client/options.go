@@ -116,7 +116,7 @@ func (o Options) withDefaults() Options {
 func (o Options) validate() error {
 	switch {
 	case !slices.ContainsFunc(o.Operations, func(op *runtime.Operation) bool { return op.Idempotent }):
-		return errors.New("client: Options.Operations has no operation that accepts a key")
+		return errors.New("client: no operation in Options.Operations accepts an idempotency key")
 	case o.MaxAttempts < 1:
 		return fmt.Errorf("client: Options.MaxAttempts must be at least 1: %d", o.MaxAttempts)
 	case o.AttemptTimeout < 0:

@@ -78,7 +78,7 @@ func parseObject(text []byte) (object loadedObject, err error) {
 			err = json.Unmarshal(d.Value(), &object.Properties)
 		}
 		if err != nil {
-			return object, fmt.Errorf("the member %q: %w", name, err)
+			return object, fmt.Errorf("field %q: %w", name, err)
 		}
 	}
 	return object, d.Finish()
@@ -156,7 +156,7 @@ func (r *reader) get(ctx context.Context, path string) (object loadedObject, err
 		}
 		return object, nil
 	case int64(len(text)) == r.options.MaxBuffer:
-		return object, fmt.Errorf("the response has %d bytes or more", len(text))
+		return object, fmt.Errorf("response too large (%d bytes or more)", len(text))
 	}
 	object, err = parseObject(text)
 	switch {

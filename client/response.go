@@ -125,7 +125,7 @@ func classifyConfig(a *attempt, text []byte) {
 	statusErr := newStatusError(a.response, text)
 	a.err = statusErr
 	if status >= 300 && status <= 399 {
-		statusErr.Message = "request the configuration through the Transport first to follow redirects"
+		statusErr.Message = "to follow redirects, first request the configuration through the Transport"
 		return
 	}
 	a.retry = statusErr.Unrecognized && !isCallerSpecific(status)

@@ -168,12 +168,12 @@ func TestResponseRequest(t *testing.T) {
 func TestInvalidOptions(t *testing.T) {
 	t.Parallel()
 	for want, change := range map[string]func(*client.Options){
-		"Options.Operations has no operation that accepts a key": func(o *client.Options) { o.Operations = generated.Operations[:1] },
-		"Options.MaxAttempts must be at least 1: -1":             func(o *client.Options) { o.MaxAttempts = -1 },
-		"Options.AttemptTimeout must not be negative: -1s":       func(o *client.Options) { o.AttemptTimeout = -time.Second },
-		"Options.MinBackoff must not be negative: -1s":           func(o *client.Options) { o.MinBackoff = -time.Second },
-		"Options.MaxBackoff must be at least MinBackoff: 1ms":    func(o *client.Options) { o.MaxBackoff = time.Millisecond },
-		"Options.MaxBuffer must not be negative: -1":             func(o *client.Options) { o.MaxBuffer = -1 },
+		"no operation in Options.Operations accepts an idempotency key": func(o *client.Options) { o.Operations = generated.Operations[:1] },
+		"Options.MaxAttempts must be at least 1: -1":                    func(o *client.Options) { o.MaxAttempts = -1 },
+		"Options.AttemptTimeout must not be negative: -1s":              func(o *client.Options) { o.AttemptTimeout = -time.Second },
+		"Options.MinBackoff must not be negative: -1s":                  func(o *client.Options) { o.MinBackoff = -time.Second },
+		"Options.MaxBackoff must be at least MinBackoff: 1ms":           func(o *client.Options) { o.MaxBackoff = time.Millisecond },
+		"Options.MaxBuffer must not be negative: -1":                    func(o *client.Options) { o.MaxBuffer = -1 },
 	} {
 		o := client.Options{Operations: generated.Operations}
 		change(&o)

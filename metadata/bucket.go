@@ -56,13 +56,13 @@ func OpenBucket(location string, bucket Bucket, previous *Warehouse) (*Warehouse
 	base := strings.TrimRight(location, "/")
 	root, prefix := splitBucket(base + "/")
 	if root == "" { // the message omits the location, which may contain a password
-		return nil, errors.New("open a bucket: its location must have the form SCHEME://BUCKET/FOLDER, with a valid name of a bucket")
+		return nil, errors.New("open bucket: the location must have the form SCHEME://BUCKET/DIRECTORY, with a valid bucket name")
 	}
 	if err := checkPortable(prefix + "table"); err != nil {
-		return nil, fmt.Errorf("open the bucket %s: the folder %w", root, err)
+		return nil, fmt.Errorf("open bucket %s: the directory %w", root, err)
 	}
 	if bucket == nil {
-		return nil, fmt.Errorf("open the bucket %s: the Bucket is nil", root)
+		return nil, fmt.Errorf("open bucket %s: the Bucket is nil", root)
 	}
 	areas := []storageArea{bucketDir{bucket: bucket, base: base, root: root, prefix: prefix}}
 	if previous != nil {

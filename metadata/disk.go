@@ -33,7 +33,7 @@ func (d diskDir) checkName(name string) error {
 	path := strings.ToLower(filepath.Join(d.path, name)) // some file systems are case-insensitive
 	for _, start := range d.excluded {
 		if strings.HasPrefix(path, strings.ToLower(start)) {
-			return errors.New("must not name a file of the server")
+			return errors.New("must not refer to one of the server's own files")
 		}
 	}
 	return nil

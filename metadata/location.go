@@ -37,7 +37,7 @@ func (w *Warehouse) NewLocationIn(namespaceLocation string) string {
 		return w.NewLocation()
 	}
 	if err := w.CheckNamespaceLocation(namespaceLocation); err != nil {
-		slog.Warn("the location of a namespace is not allowed, so its new tables and views use the default folder", slog.Any("cause", err))
+		slog.Warn("namespace location is not allowed; using the default directory for its new tables and views", slog.Any("cause", err))
 		return w.NewLocation()
 	}
 	return newDirIn(namespaceLocation)
@@ -59,7 +59,7 @@ func (w *Warehouse) CheckNamespaceLocation(location string) error {
 		err = errDotSegment
 	}
 	if err != nil {
-		return w.locationError(`The property "location" of a namespace`, location, err)
+		return w.locationError(`The "location" property of a namespace`, location, err)
 	}
 	return nil
 }
@@ -83,8 +83,8 @@ func (w *Warehouse) locateDir(location string) (storageArea, string, error) {
 }
 
 var (
-	errOutside    = errors.New("is outside of the warehouse")
-	errDotSegment = errors.New(`must not have the segment "." or ".."`)
+	errOutside    = errors.New("is outside the warehouse")
+	errDotSegment = errors.New(`must not contain a "." or ".." segment`)
 )
 
 // findArea returns the innermost area that contains location, and the name within that area. The
@@ -104,9 +104,9 @@ func (w *Warehouse) findArea(location string) (area storageArea, name string, _ 
 	case area == nil:
 		return nil, "", errOutside
 	case len(location) > maxLocationBytes:
-		return nil, "", fmt.Errorf("must not exceed %d bytes together with the name of a metadata file", maxLocationBytes)
+		return nil, "", fmt.Errorf("must not exceed %d bytes, including the metadata file name", maxLocationBytes)
 	case strings.Contains(location, "\x00"), !utf8.ValidString(location):
-		return nil, "", errors.New("must be UTF-8 without the character NUL")
+		return nil, "", errors.New("must be valid UTF-8 without NUL characters")
 	}
 	return area, name, area.checkName(name)
 }
@@ -150,7 +150,7 @@ func checkPortable(path string) error {
 	case strings.ContainsAny(path, `#?\`), strings.ContainsFunc(path, unicode.IsControl):
 		return errors.New(`must not contain "#", "?", a backslash or a control character`)
 	case slices.Contains(strings.Split(path, "/"), ""):
-		return errors.New("must not have an empty segment")
+		return errors.New("must not contain an empty segment")
 	case dotSegment.MatchString(path):
 		return errDotSegment
 	}

@@ -45,7 +45,7 @@ func TestStorageFailures(t *testing.T) {
 	}
 }
 
-// An operator can remove the folder of a stored table from the allowed ones. After a 400, a client would delete its files.
+// An operator can remove a stored table's directory from the allowed ones. After a 400, a client would delete its files.
 func TestRefusedLocation(t *testing.T) {
 	t.Parallel()
 	reader := metadata.NewReader(func(context.Context, string) (fs.File, error) {

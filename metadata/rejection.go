@@ -15,7 +15,7 @@ import (
 
 // mayBeAppliedError returns "commit state unknown". The cause is only logged, and may be nil.
 func mayBeAppliedError(cause error) error {
-	const message = "The commit may have been applied before, but not all of its updates are in effect"
+	const message = "The commit may already have been applied, but not all of its updates are in effect"
 	response := storage.Response(&fault.Error{Kind: fault.StateUnknown, Message: message})
 	response.Cause = cause // set afterward: a response wrapped in a fault would override it
 	return response
@@ -87,7 +87,9 @@ func (ruledOutError) RulesOut(context.Context, []byte, []byte) bool { return tru
 // its first error. It implements the guard's recovery.LogSearcher.
 type uncheckedTablesError struct{ files history.Files }
 
-func (uncheckedTablesError) Error() string { return "any later changes were not examined" }
+func (uncheckedTablesError) Error() string {
+	return "the transaction's remaining changes were not checked"
+}
 
 // RulesOut reports whether a table's history proves that the table uses no file of a change.
 func (e uncheckedTablesError) RulesOut(ctx context.Context, change, metadata []byte) bool {

@@ -11,7 +11,7 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-var errMissingTable = errors.New("the table may have been dropped or renamed since")
+var errMissingTable = errors.New("the table may since have been dropped or renamed")
 
 // ruleOutUnexamined returns an error if rejecting commit could make the client delete files that
 // another table of the transaction uses.

@@ -56,17 +56,17 @@ func newWarehouse(areas []storageArea) *Warehouse {
 // of the directories.
 func OpenWarehouse(dirs []string, excluded ...string) (*Warehouse, error) {
 	if len(dirs) == 0 {
-		return nil, errors.New("open a warehouse: it needs at least one folder")
+		return nil, errors.New("open warehouse: at least one directory is required")
 	}
 	paths := slices.Concat(dirs, excluded)
 	for i, path := range paths {
 		var err error
 		if paths[i], err = filepath.Abs(path); err != nil {
-			return nil, fmt.Errorf("open a warehouse with the path %s: %w", path, err)
+			return nil, fmt.Errorf("open warehouse at %s: %w", path, err)
 		}
 	}
 	if err := os.MkdirAll(paths[0], 0o777); err != nil {
-		return nil, fmt.Errorf("open a warehouse: %w", err)
+		return nil, fmt.Errorf("open warehouse: %w", err)
 	}
 	var areas []storageArea
 	for _, path := range paths[:len(dirs)] {
@@ -143,7 +143,7 @@ func (w *Warehouse) Write(ctx context.Context, file *File) error {
 // logIfNotDeleted logs a failed deletion, which leaves an orphaned file behind.
 func logIfNotDeleted(ctx context.Context, area storageArea, name string, err error) {
 	if err != nil && !storage.IsMissing(err) {
-		slog.WarnContext(ctx, "an unused metadata file could not be deleted",
+		slog.WarnContext(ctx, "failed to delete an unused metadata file",
 			slog.String("location", area.location()+"/"+name), slog.Any("cause", err))
 	}
 }

@@ -56,9 +56,9 @@ func (o *Outcome) Validate() error {
 	case o.Status < 100 || o.Status > 599:
 		return fmt.Errorf("%w: %d is not an HTTP status", ErrCorrupt, o.Status)
 	case !o.Kind.Valid():
-		return fmt.Errorf("%w: unknown kind of payload %q", ErrCorrupt, o.Kind)
+		return fmt.Errorf("%w: unknown payload kind %q", ErrCorrupt, o.Kind)
 	case o.Kind == KindOmitted && len(o.Payload) > 0:
-		return fmt.Errorf("%w: a payload of %d bytes although its kind is %q", ErrCorrupt, len(o.Payload), o.Kind)
+		return fmt.Errorf("%w: unexpected %d-byte payload for kind %q", ErrCorrupt, len(o.Payload), o.Kind)
 	}
 	return nil
 }

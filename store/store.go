@@ -55,7 +55,7 @@ var (
 
 	// ErrLeaseLost means that the attempt with this token no longer holds the key. A later attempt
 	// has taken it over, or the reservation was released or finalized.
-	ErrLeaseLost = errors.New("store: the lease on this key is lost")
+	ErrLeaseLost = errors.New("store: the lease on this key was lost")
 
 	// ErrFull means that the store is at capacity and rejects new keys until records expire.
 	ErrFull = errors.New("store: full")
@@ -65,7 +65,7 @@ var (
 
 	// ErrUnknownOutcome means that the response to a commit was lost. The transaction may or may
 	// not have been applied.
-	ErrUnknownOutcome = errors.New("store: outcome of the commit is unknown")
+	ErrUnknownOutcome = errors.New("store: the commit's outcome is unknown")
 
 	// ErrBusy means that a transaction could not begin, or was rolled back because of conflicts
 	// with other transactions or a temporary database failure. It was not applied.
@@ -73,7 +73,7 @@ var (
 
 	// ErrRefused means that the database rolled back a transaction for a reason that retrying won't
 	// fix, such as a deferred constraint violation. It was not applied.
-	ErrRefused = errors.New("store: the database has refused the transaction")
+	ErrRefused = errors.New("store: the database rejected the transaction")
 
 	// ErrClosed means that the store has been closed.
 	ErrClosed = errors.New("store: closed")

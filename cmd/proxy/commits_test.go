@@ -202,7 +202,7 @@ func TestRefusalOfPartlyAppliedCommit(t *testing.T) {
 	})
 }
 
-// The engine's repetition overtakes the first request, which the catalog then refuses.
+// The engine's repetition overtakes the first request, which the catalog then rejects.
 func TestRepetitionOvertakesCommit(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -143,7 +143,7 @@ func (s *settings) validate() (*url.URL, error) {
 	case !proxy.IsLoopback(host):
 		return nil, fmt.Errorf("--listen must be a loopback address such as 127.0.0.1:8182, because a network could lose the proxy's responses too: %q", s.listen)
 	case catalog.Host == s.listen:
-		return nil, errors.New("--catalog must not be the address of the proxy")
+		return nil, errors.New("--catalog must not be the proxy's own address")
 	case s.options.MaxAttempts < 1:
 		return nil, errors.New("--attempts must be at least 1")
 	case s.options.AttemptTimeout <= 0:

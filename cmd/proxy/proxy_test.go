@@ -109,8 +109,8 @@ func TestRefusedRequests(t *testing.T) {
 			want        reply
 		}{
 			{"Authorization", "AWS4-HMAC-SHA256 Credential=x", reply{400, "SigV4"}},
-			{"Origin", "https://page.test", reply{403, "Web pages"}},
-			{"Sec-Fetch-Site", "cross-site", reply{403, "Web pages"}},
+			{"Origin", "https://page.test", reply{403, "Cross-origin requests"}},
+			{"Sec-Fetch-Site", "cross-site", reply{403, "Cross-origin requests"}},
 			{"Host", "page.test:8182", reply{403, "page.test"}},
 		} {
 			got, _ := send(t, "POST", url+tablePath, secondAppend, c.name, c.value)
@@ -129,7 +129,7 @@ func TestCommandLine(t *testing.T) {
 		"--catalog http://a/v1 --listen [::1]:-1":   {1, "ends in /v1"},
 		"--catalog a.test:8181":                     {2, "--catalog"},
 		"--catalog http://u:s3cret@a.test":          {2, "not include a user"},
-		"--catalog http://127.0.0.1:8182":           {2, "address of the proxy"},
+		"--catalog http://127.0.0.1:8182":           {2, "proxy's own address"},
 		"--catalog http://a.test --listen :0":       {2, "loopback"},
 		"--catalog http://a.test --attempts 0":      {2, "--attempts"},
 		"--catalog http://a.test --listen [::1]:-1": {1, "--listen"},

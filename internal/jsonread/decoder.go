@@ -34,9 +34,9 @@ func (d *Decoder) Finish() error {
 
 func (d *Decoder) position() string {
 	if d.lastName == nil {
-		return "before the first member"
+		return "before the first field"
 	}
-	return fmt.Sprintf("near the member %.100q", d.lastName)
+	return fmt.Sprintf("near field %.100q", d.lastName)
 }
 
 func (d *Decoder) failWithType(expected string) {
@@ -131,7 +131,7 @@ func (d *Decoder) Int64(target *int64) {
 	}
 	number, err := strconv.ParseInt(string(d.reader.Value()), 10, 64)
 	if err != nil {
-		d.failWithType("an integer of 64 bits")
+		d.failWithType("a 64-bit integer")
 		return
 	}
 	*target = number

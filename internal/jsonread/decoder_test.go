@@ -53,10 +53,10 @@ func compareDecoder(t *testing.T, text []byte) {
 func TestDecoderErrorsNameTheMember(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
-		`[]`:                `expected an object before the first member`,
-		`{"l":[{"n":1.5}]}`: `expected an integer of 64 bits near the member "n"`,
-		`{"s":1,"l":2}`:     `expected a string near the member "s"`,
-		`{"x":[1,]}`:        `invalid JSON near the member "x"`,
+		`[]`:                `expected an object before the first field`,
+		`{"l":[{"n":1.5}]}`: `expected a 64-bit integer near field "n"`,
+		`{"s":1,"l":2}`:     `expected a string near field "s"`,
+		`{"x":[1,]}`:        `invalid JSON near field "x"`,
 	} {
 		d := jsonread.NewDecoder([]byte(text))
 		new(record).read(d)

@@ -41,7 +41,7 @@ func Parse(listID string, token *string, size *int64) (Page, error) {
 	}
 	text, err := base64.RawURLEncoding.Strict().DecodeString(*token)
 	if err != nil || len(text) <= 4 || binary.BigEndian.Uint32(text) != p.checksum(string(text[4:])) {
-		return p, runtime.Errorf(http.StatusBadRequest, "", "Query parameter pageToken was not made by this server for this listing")
+		return p, runtime.Errorf(http.StatusBadRequest, "", "Query parameter pageToken was not issued by this server for this listing")
 	}
 	p.After = string(text[4:])
 	return p, nil

@@ -50,7 +50,7 @@ func New(catalog *url.URL, options client.Options, log *slog.Logger) (*Handler, 
 		}
 	}
 	options.OnResolve = func(r *http.Request, applied bool) {
-		log.Info("the table proves the outcome of a commit", "path", r.URL.EscapedPath(), "applied", applied)
+		log.Info("determined the commit's outcome from the table", "path", r.URL.EscapedPath(), "applied", applied)
 	}
 	transport, err := client.NewTransport(options)
 	if err != nil {
@@ -70,7 +70,7 @@ func New(catalog *url.URL, options client.Options, log *slog.Logger) (*Handler, 
 func (p *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case p.origins.Check(r) != nil:
-		writeError(w, http.StatusForbidden, "ForbiddenException", "Web pages of other origins must not use this proxy")
+		writeError(w, http.StatusForbidden, "ForbiddenException", "Cross-origin requests from web pages are not allowed")
 	case !IsLoopback((&url.URL{Host: r.Host}).Hostname()):
 		writeError(w, http.StatusForbidden, "ForbiddenException", fmt.Sprintf("The host %.100q is not localhost or a loopback address", r.Host))
 	case strings.HasPrefix(r.Header.Get("Authorization"), "AWS4-") || r.URL.Query().Has("X-Amz-Signature"):

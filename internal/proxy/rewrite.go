@@ -48,7 +48,7 @@ func (p *Handler) rewriteResponse(response *http.Response) error {
 func (p *Handler) rewriteConfig(response *http.Response) error {
 	var config object
 	if err := json.NewDecoder(io.LimitReader(response.Body, maxConfigSize)).Decode(&config); err != nil {
-		return fmt.Errorf("the response to /v1/config is no configuration; is --catalog right? %w", err)
+		return fmt.Errorf("the response from /v1/config is not a catalog configuration; check --catalog: %w", err)
 	}
 	for _, name := range []string{"defaults", "overrides"} {
 		properties := config.child(name)
@@ -60,7 +60,7 @@ func (p *Handler) rewriteConfig(response *http.Response) error {
 		}
 		uri := properties.text("uri")
 		if other, err := url.Parse(strings.TrimRight(uri, "/")); uri != "" && err == nil && other.String() != p.catalog.String() {
-			p.log.Warn("the catalog names another URL for itself; the proxy stays with --catalog", "uri", withoutSecrets(other))
+			p.log.Warn("the catalog advertises a different URL; the proxy will keep using --catalog", "uri", withoutSecrets(other))
 		}
 		delete(properties, "uri")
 		resolveEndpoints(properties, p.catalog.String())

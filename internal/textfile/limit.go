@@ -12,7 +12,7 @@ import (
 const MaxSize = 64 << 20
 
 // ErrTooLarge is the error for an input of more than MaxSize bytes.
-var ErrTooLarge = fmt.Errorf("the input is larger than the limit of %d MiB", MaxSize>>20)
+var ErrTooLarge = fmt.Errorf("the input exceeds the limit of %d MiB", MaxSize>>20)
 
 // ReadBytes is like [os.ReadFile], but rejects a file of more than MaxSize bytes.
 func ReadBytes(path string) ([]byte, error) {

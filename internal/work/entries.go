@@ -58,7 +58,7 @@ func (c *EntryCounter) Add(text []byte) error {
 		case c.inString:
 			c.escaped = b == '\\'
 		case b == '{':
-			c.open = append(c.open, container{0, c.MaxMembers, "members in an object"})
+			c.open = append(c.open, container{0, c.MaxMembers, "fields in an object"})
 			if err := c.addEntry(); err != nil {
 				return err
 			}
@@ -145,7 +145,7 @@ func (b *decodedBody) check(chunk []byte, isLast bool) error {
 		return runtime.Errorf(http.StatusBadRequest, "", "Request body has %v", err)
 	}
 	if b.counter.total > maxDecodedEntries {
-		return runtime.Errorf(http.StatusBadRequest, "", "Request body has more than %d elements and members", maxDecodedEntries)
+		return runtime.Errorf(http.StatusBadRequest, "", "Request body has more than %d array elements and object fields", maxDecodedEntries)
 	}
 	if size := b.counter.total * entryWeight; isLast && size > smallSize {
 		r := reservationOf(b.ctx)

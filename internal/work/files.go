@@ -66,7 +66,7 @@ func ReserveCommit(ctx context.Context, id string, size int64) error {
 	if limit := 2 * MaxNewFile(ctx); size > limit {
 		return &runtime.Error{
 			Status: http.StatusInternalServerError, NotApplied: true,
-			Message: fmt.Sprintf("Cannot commit to metadata of more than %d MiB; increase the server's limits.work", limit>>20),
+			Message: fmt.Sprintf("Cannot commit to metadata larger than %d MiB; increase the server's limits.work setting", limit>>20),
 		}
 	}
 	return reserve(ctx, size)

@@ -211,10 +211,10 @@ func (r *reservation) end() {
 	}
 }
 
-const busyMessage = "The server is busy with other large requests (limits.work); this attempt has changed nothing"
+const busyMessage = "The server is busy with other large requests (limits.work); this attempt changed nothing"
 
 // errLimit is the cause of BusyError. A 503 is logged only if it has a cause.
-var errLimit = errors.New("large requests have taken all memory that the setting limits.work allows")
+var errLimit = errors.New("large requests are using all the memory that limits.work allows")
 
 // BusyError returns the 503 for a request that does not fit the limit.
 func BusyError() error {

@@ -12,7 +12,7 @@ import (
 
 // errUnstableKey means that a key's row changed between two statements. It reaches the caller only
 // if that keeps happening.
-var errUnstableKey = errors.New("the key could be neither reserved nor read, because other requests reserve and release it all the time")
+var errUnstableKey = errors.New("could not reserve or read the key: the key is under heavy contention")
 
 // attempt abstracts the steps of acquire that differ between Reserve and Transact. A step returns
 // errUnstableKey if the row isn't in the state that it expects.

@@ -46,7 +46,7 @@ func (c *confirmations) covers(r *row) bool {
 func (s *Store) AwaitDurable(ctx context.Context) error {
 	if sqldialect.UsesGlebarez(s.writer) && !sqltx.Exists(ctx) {
 		err := sqldialect.Retry(ctx, s.isTransient, func() error { return s.checkNoOpenWrite(ctx) })
-		return s.wrapError(ctx, "wait until changes are durable", err)
+		return s.wrapError(ctx, "wait for changes to become durable", err)
 	}
 	if s.statements.barrier == "" {
 		return nil
@@ -56,7 +56,7 @@ func (s *Store) AwaitDurable(ctx context.Context) error {
 	a := reservationRow(store.Claim{Key: "barrier", Token: "none"})
 	a.Audit = rand.Text()
 	_, err := s.changeDurably(ctx, s.statements.barrier, a)
-	return s.wrapError(ctx, "wait until changes are durable", err)
+	return s.wrapError(ctx, "wait for changes to become durable", err)
 }
 
 // checkNoOpenWrite returns an error if a SQLite connection has uncommitted changes. glebarez's
@@ -148,7 +148,7 @@ func (s *Store) recordOf(ctx context.Context, r *row) (*store.Record, error) {
 		return nil, err
 	}
 	if err := s.confirm(ctx, r); err != nil {
-		s.logger.WarnContext(ctx, "a response is not replayed until the database confirms that it is durable", "error", err)
+		s.logger.WarnContext(ctx, "the stored response will not be replayed until the database confirms that it is durable", "error", err)
 		record.Outcome = nil
 		record.FinalizedAt = time.Time{}
 		record.LeaseExpiresAt = record.ExpiresAt

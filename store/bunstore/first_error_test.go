@@ -85,7 +85,7 @@ func (n notebook) isDuplicate(err error) bool {
 
 // isConcealed reports whether a statement was rejected without revealing an earlier duplicate key.
 func (n notebook) isConcealed(err error) bool {
-	return strings.Contains(fmt.Sprint(err), "an earlier error has ended the transaction") && !n.isDuplicate(err)
+	return strings.Contains(fmt.Sprint(err), "an earlier error aborted the request's transaction") && !n.isDuplicate(err)
 }
 
 func (n notebook) wantPermanent(t *testing.T, err error) {
@@ -261,7 +261,7 @@ func TestWrappedDuplicateCausesNoFalseSuccess(t *testing.T) {
 	})
 }
 
-// Without a cause, a cancellation does not show that the handler's refusal has another reason than the lost connection.
+// Without a cause, a cancellation does not show that the handler's rejection has another reason than the lost connection.
 func TestRefusalAfterLostConnectionIsNotStored(t *testing.T) {
 	onEachNotebookOf(t, []database{databases[0], driverNamed("pgx"), driverNamed("pq")}, func(t *testing.T, n notebook) {
 		for library, run := range n.observedRunners() {

@@ -48,7 +48,7 @@ func encodeHeader(header http.Header) (string, error) {
 func decodeHeader(text string) (http.Header, error) {
 	var lists map[string][]string
 	if err := json.Unmarshal([]byte(text), &lists); err != nil || lists == nil {
-		return nil, errors.New("not a JSON object of lists of strings")
+		return nil, errors.New("not a JSON object of string arrays")
 	}
 	header := make(http.Header, len(lists))
 	valid := true
@@ -67,7 +67,7 @@ func decodeHeader(text string) (http.Header, error) {
 		header[decode(name)] = values
 	}
 	if !valid {
-		return nil, errors.New("contains a character that is not a byte")
+		return nil, errors.New("contains a character outside the byte range")
 	}
 	return header, nil
 }

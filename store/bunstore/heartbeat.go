@@ -89,7 +89,7 @@ func (h *heartbeats) start() (stop func()) {
 				return
 			}
 			if err := h.send(ctx, &background); err != nil && ctx.Err() == nil {
-				h.s.logger.DebugContext(ctx, "a heartbeat has failed", "error", err)
+				h.s.logger.DebugContext(ctx, "heartbeat failed", "error", err)
 			}
 		})
 	})

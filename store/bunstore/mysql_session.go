@@ -108,7 +108,7 @@ func checkMySQLSession(ctx context.Context, db *bun.DB) error {
 		needed = append(needed, "charset=utf8mb4")
 	}
 	if len(needed) > 0 {
-		return fmt.Errorf("store: the MySQL connections need %s; change the DSN, or use OpenDB", strings.Join(needed, " and "))
+		return fmt.Errorf("store: MySQL connections require %s; change the DSN or use OpenDB", strings.Join(needed, " and "))
 	}
 	return nil
 }

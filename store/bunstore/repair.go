@@ -51,7 +51,7 @@ func (r *reservation) leaveReadOnly(ctx context.Context, tx *sql.Tx, ses *sessio
 	if hasWritten {
 		if err := r.becomeTwoPhase(ctx); err != nil {
 			return false, fmt.Errorf(
-				"the handler has turned transaction_read_only on after a change, so the key needs a second connection: %w", err)
+				"the handler enabled transaction_read_only after a write, so recording the key requires a second connection: %w", err)
 		}
 	}
 	err = r.s.execAll(ctx, tx, "COMMIT; BEGIN")
@@ -62,7 +62,7 @@ func (r *reservation) leaveReadOnly(ctx context.Context, tx *sql.Tx, ses *sessio
 // because the pool may have none free.
 func (r *reservation) becomeTwoPhase(ctx context.Context) error {
 	if r.s.pool.Heartbeats == nil && r.s.writer.Stats().MaxOpenConnections == 1 {
-		return fmt.Errorf("%w: the pool has only one", sqltx.ErrRefused)
+		return fmt.Errorf("%w: the pool is limited to one connection", sqltx.ErrRefused)
 	}
 	ctx, cancel := context.WithTimeout(ctx, r.s.durableTimeout)
 	defer cancel()

@@ -69,9 +69,9 @@ func (r *row) decode() (*store.Record, error) {
 	case r.Owner == "":
 		return nil, corruptError("owner", "empty")
 	case !decodeHash(r.Principal, &rec.Binding.Principal):
-		return nil, corruptError("principal_hash", "not a SHA-256 in hexadecimal")
+		return nil, corruptError("principal_hash", "not a hex-encoded SHA-256 hash")
 	case !decodeHash(r.Request, &rec.Binding.Request):
-		return nil, corruptError("request_hash", "not a SHA-256 in hexadecimal")
+		return nil, corruptError("request_hash", "not a hex-encoded SHA-256 hash")
 	}
 	decode := r.decodeFinal
 	if r.Status == nil {
@@ -86,11 +86,11 @@ func (r *row) decode() (*store.Record, error) {
 func (r *row) decodeReservation(rec *store.Record) error {
 	switch {
 	case r.FinalizedAt != nil:
-		return corruptError("finalized_at", "set although http_status is missing")
+		return corruptError("finalized_at", "set, but http_status is missing")
 	case r.Header != nil || r.Encoding != nil || len(r.Payload) > 0:
-		return corruptError("http_status", "missing although the record has a response")
+		return corruptError("http_status", "missing, but the record contains a response")
 	case r.LeaseExpiresAt == nil:
-		return corruptError("lease_expires_at", "missing in a reservation")
+		return corruptError("lease_expires_at", "missing from a reservation")
 	}
 	rec.LeaseExpiresAt = time.UnixMilli(*r.LeaseExpiresAt).UTC()
 	rec.LeaseExpired = r.leaseExpired()
@@ -105,7 +105,7 @@ func (r *row) decodeFinal(rec *store.Record) error {
 		"response_summary":  r.Payload == nil, // an empty payload is not NULL
 	} {
 		if missing {
-			return corruptError(column, "missing although http_status is set")
+			return corruptError(column, "missing, but http_status is set")
 		}
 	}
 	header, err := decodeHeader(*r.Header)

@@ -101,7 +101,7 @@ func TestCorruptRows(t *testing.T) {
 	})
 }
 
-// Some databases refuse bytes that a request path can contain.
+// Some databases reject bytes that a request path can contain.
 func TestInvalidText(t *testing.T) {
 	onEach(t, func(t *testing.T, d database) {
 		s, _ := d.openMigrated(t)

@@ -121,7 +121,7 @@ func TestHostileDefaults(t *testing.T) {
 			t.Parallel()
 			d := driverNamed(name)
 			d.newDSN = func(tb testing.TB) string {
-				// pgdriver refuses the first setting itself, and names it. For the second, see TestHexOutputBehindPgBouncer.
+				// pgdriver rejects the first setting itself, and names it. For the second, see TestHexOutputBehindPgBouncer.
 				usual := []string{"standard_conforming_strings = on", "bytea_output = hex"}
 				switch name {
 				case "pgdriver":
@@ -241,7 +241,7 @@ func applicationMySQL() database {
 	return d
 }
 
-// On MySQL, each change stays in the session. The user has its rights on the records only through a role.
+// On MySQL, each change stays in the session. The user has its permissions on the records only through a role.
 func TestHandlerChangesSettingsOnMySQL(t *testing.T) {
 	onEachOf(t, []database{databases[1], applicationMySQL()}, func(t *testing.T, d database) {
 		admin, dsn := d.openMigrated(t)

@@ -68,7 +68,7 @@ func (x *sqlScript) start() {
 	}
 	pool, err := sqlpool.Of(x.s.Base())
 	x.must(err)
-	x.must(pool.Heartbeats.PingContext(x.t.Context())) // The set-up of this connection must not appear in a section.
+	x.must(pool.Heartbeats.PingContext(x.t.Context())) // The setup of this connection must not appear in a section.
 
 	x.chapter("Start")
 	x.section("session", "Once for each store, to learn the place of its table and its own settings.")

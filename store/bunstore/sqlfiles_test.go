@@ -19,7 +19,7 @@ import (
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
-var update = flag.Bool("update", false, "write the files in the folder sql")
+var update = flag.Bool("update", false, "write the files in the sql directory")
 
 const updateCommand = "go test ./store/bunstore -run TestSQLFiles -update"
 
@@ -64,7 +64,7 @@ const sqlFileHeader = `-- The SQL that package bunstore sends to %s
 --
 -- Do not edit. To update: ` + updateCommand + "\n"
 
-// The files in the folder sql show what each database gets. The test is not parallel, so that it writes the files before
+// The files in the sql directory show what each database gets. The test is not parallel, so that it writes the files before
 // TestSQLFilesAreComplete reads them.
 func TestSQLFiles(t *testing.T) {
 	for _, v := range sqlVariants {

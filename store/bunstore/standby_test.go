@@ -85,7 +85,7 @@ func TestAbandonedCommitsCount(t *testing.T) {
 		admin, s *sqlstore.Store
 		isOwn    bool
 	}
-	// PostgreSQL hides the sessions of a user from a role that lacks the rights of this user.
+	// PostgreSQL hides the sessions of a user from a role that lacks that user's permissions.
 	withRole := databases[0]
 	withRole.name = "role"
 	var nodes []node

@@ -36,7 +36,7 @@ func (s *Store) Transact(ctx context.Context, claim store.Claim, mutation store.
 }
 
 // errNoCommit rolls back a mutation whose decision is not store.Commit.
-var errNoCommit = errors.New("the mutation is not to be committed")
+var errNoCommit = errors.New("the mutation chose not to commit")
 
 // run runs the mutation while r holds the key, then records the outcome or releases the key.
 func (r *reservation) run(ctx context.Context, mutation store.Mutation) (*store.Record, error) {

@@ -158,14 +158,14 @@ func (r *reservation) release(ctx context.Context) {
 		return err
 	})
 	if err != nil {
-		r.s.logger.WarnContext(ctx, "a key was not released; its retry must wait", "error", err)
+		r.s.logger.WarnContext(ctx, "failed to release a key; a retry will have to wait", "error", err)
 	}
 }
 
 // resolveCommit uses the record to determine whether an unconfirmed commit was applied. While the
 // database is unavailable it retries for up to resolveTimeout, even if ctx is done.
 func (r *reservation) resolveCommit(ctx context.Context) (sqltx.Result, error) {
-	r.s.logger.WarnContext(ctx, "a commit was not confirmed; looking for its record", "key", r.claim.Key)
+	r.s.logger.WarnContext(ctx, "commit was not confirmed; checking its record to determine the outcome", "key", r.claim.Key)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.s.resolveTimeout)
 	defer cancel()
 	for try := 1; ; try++ {

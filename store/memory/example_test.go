@@ -46,7 +46,7 @@ func ExampleStore() {
 	// attempt 2: replay 204
 }
 
-// A full store refuses new keys until records have expired.
+// A full store rejects new keys until records have expired.
 func ExampleOptions() {
 	ctx := context.Background()
 	records, err := memory.New(memory.Options{MaxEntries: 1})

@@ -81,13 +81,13 @@ func (s *Store) reachedLimit(principal store.Hash) string {
 	own := s.principals[principal]
 	switch {
 	case len(s.entries) >= s.options.MaxEntries:
-		return "the limit MaxEntries is reached"
+		return "MaxEntries limit reached"
 	case s.bytes >= s.options.MaxBytes:
-		return "the limit MaxBytes is reached"
+		return "MaxBytes limit reached"
 	case own.entries > (s.options.MaxEntries-1)/2:
-		return "the principal has half of MaxEntries, the limit for one principal"
+		return "per-principal limit reached (half of MaxEntries)"
 	case own.bytes > (s.options.MaxBytes-1)/2:
-		return "the principal has half of MaxBytes, the limit for one principal"
+		return "per-principal limit reached (half of MaxBytes)"
 	}
 	return ""
 }

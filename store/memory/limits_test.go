@@ -26,13 +26,13 @@ func TestLimits(t *testing.T) {
 		records    int
 		limit      string
 	}{
-		"entries":                  {memory.Options{MaxEntries: 8}, 4, 0, 8, "the limit MaxEntries is reached"},
-		"bytes":                    {memory.Options{MaxBytes: 800}, 4, 100, 8, "the limit MaxBytes is reached"},
+		"entries":                  {memory.Options{MaxEntries: 8}, 4, 0, 8, "MaxEntries limit reached"},
+		"bytes":                    {memory.Options{MaxBytes: 800}, 4, 100, 8, "MaxBytes limit reached"},
 		"entries of one principal": {memory.Options{MaxEntries: 8}, 1, 0, 4, "half of MaxEntries"},
 		"bytes of one principal":   {memory.Options{MaxBytes: 800}, 1, 100, 4, "half of MaxBytes"},
 		"a single entry":           {memory.Options{MaxEntries: 1}, 1, 0, 1, "MaxEntries"},
 		"a single byte":            {memory.Options{MaxBytes: 1}, 1, 1, 1, "MaxBytes"},
-		"the default":              {memory.Options{}, 4, 0, memory.DefaultMaxEntries, "the limit MaxEntries is reached"},
+		"the default":              {memory.Options{}, 4, 0, memory.DefaultMaxEntries, "MaxEntries limit reached"},
 		"unlimited bytes":          {memory.Options{MaxEntries: 8, MaxBytes: math.MaxInt64}, 1, 100, 4, "half of MaxEntries"},
 		"unlimited entries":        {memory.Options{MaxEntries: math.MaxInt, MaxBytes: 800}, 1, 100, 4, "half of MaxBytes"},
 		"one payload over all":     {memory.Options{MaxBytes: 10}, 1, 1000, 1, "MaxBytes"},
@@ -71,7 +71,7 @@ func TestLimits(t *testing.T) {
 	}
 }
 
-// TestPrincipalLimit checks that the store refuses a principal that sends many keys, and
+// TestPrincipalLimit checks that the store rejects a principal that sends many keys, and
 // still accepts keys of another principal.
 func TestPrincipalLimit(t *testing.T) {
 	t.Parallel()

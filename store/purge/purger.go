@@ -70,7 +70,7 @@ func (p *Purger) Run(ctx context.Context) {
 		case ctx.Err() != nil || errors.Is(err, store.ErrClosed):
 			return
 		case err != nil:
-			p.options.Logger.WarnContext(ctx, "purging expired idempotency records failed", "error", err)
+			p.options.Logger.WarnContext(ctx, "failed to purge expired idempotency records", "error", err)
 			p.options.OnError(err)
 		}
 		pause = p.interval - p.interval/10 + rand.N(p.interval/5+1) // plus or minus 10%

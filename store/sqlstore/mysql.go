@@ -50,7 +50,7 @@ func openMySQL(ctx context.Context, dsn string, options Options) (*bun.DB, error
 		return nil, err
 	}
 	if packet < minPacket {
-		options.Logger.WarnContext(ctx, "max_allowed_packet of the database is too small for the largest responses",
+		options.Logger.WarnContext(ctx, "the database's max_allowed_packet is too small to store the largest responses; increase it",
 			"bytes", packet, "required", minPacket)
 	}
 	return db, nil

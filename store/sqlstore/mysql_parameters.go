@@ -33,9 +33,9 @@ func adaptMySQLParameters(config *mysql.Config) error {
 				return err
 			}
 		case sslParameter.MatchString(name):
-			return parameterError(name, "is not supported; use ssl-mode, and name your certificate authority in the variable SSL_CERT_FILE")
+			return parameterError(name, "is not supported; use ssl-mode, and set the SSL_CERT_FILE environment variable to your CA certificate file")
 		case strings.Contains(name, "-"):
-			return parameterError(name, "is neither a parameter of go-sql-driver/mysql nor a session variable")
+			return parameterError(name, "is neither a go-sql-driver/mysql parameter nor a session variable")
 		}
 	}
 	return nil
@@ -47,7 +47,7 @@ func applySSLMode(config *mysql.Config, name string) error {
 		return parameterError(name, "must be DISABLED, PREFERRED, REQUIRED, VERIFY_CA or VERIFY_IDENTITY")
 	}
 	if config.TLSConfig != "" && config.TLSConfig != tls {
-		return parameterError(name, "contradicts the parameter tls; remove one of them")
+		return parameterError(name, "conflicts with the tls parameter; remove one of them")
 	}
 	config.TLSConfig = tls
 	delete(config.Params, name)
@@ -55,5 +55,5 @@ func applySSLMode(config *mysql.Config, name string) error {
 }
 
 func parameterError(name, problem string) error {
-	return &DSNError{fmt.Sprintf("the parameter %q of the MySQL DSN %s", name, problem)}
+	return &DSNError{fmt.Sprintf("parameter %q in the MySQL DSN %s", name, problem)}
 }

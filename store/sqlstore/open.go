@@ -96,7 +96,7 @@ func DatabaseOf(dsn string) (string, error) {
 		return sqldialect.SQLite.Name, nil
 	case scheme == "sqlite" || scheme == "file":
 		if path, _, _ := strings.Cut(rest, "?"); path == "" {
-			return "", &DSNError{"the SQLite DSN names no file"}
+			return "", &DSNError{"the SQLite DSN has no file name"}
 		}
 		return sqldialect.SQLite.Name, nil
 	case scheme == "mysql" || scheme == "mariadb":
@@ -128,8 +128,8 @@ func dsnSyntaxError(database string) error {
 type hiddenError struct{ cause error }
 
 func (e hiddenError) Error() string {
-	return "cannot connect; the reason is hidden, because it could contain a part of the password: " +
-		"percent-encode @, /, ?, # and = in the values of the DSN"
+	return "cannot connect; the cause is hidden because it could contain part of the password; " +
+		"percent-encode @, /, ?, # and = in the DSN's values"
 }
 
 func (e hiddenError) Unwrap() error { return e.cause }

@@ -26,7 +26,7 @@ const memoryDSN = ":memory:"
 // connection instead of polling the file lock, and WAL mode lets reads proceed during a write.
 func openSQLite(ctx context.Context, dsn string, options Options) (*bun.DB, error) {
 	if options.User != "" || options.Password != "" {
-		return nil, errors.New("SQLite has no user and no password")
+		return nil, errors.New("SQLite does not support a user or password")
 	}
 	writes, errWrites := sqliteConnector(dsn, false)
 	reads, errReads := sqliteConnector(dsn, true)

@@ -22,7 +22,7 @@ func (s *Set) filesFor(ctx context.Context, db *bun.DB, d *sqldialect.Dialect) (
 	var hasASCII bool
 	err := db.QueryRowContext(ctx, "SELECT count(*) > 0 FROM information_schema.collations WHERE collation_name = 'ascii_bin' LIMIT 1").Scan(&hasASCII)
 	if err != nil {
-		return nil, fmt.Errorf("read the collations: %w", err)
+		return nil, fmt.Errorf("read collations: %w", err)
 	}
 	if hasASCII {
 		return s.Files, nil

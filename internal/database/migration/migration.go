@@ -71,7 +71,7 @@ func (s *Set) migrate(ctx context.Context, db *bun.DB) error {
 	}
 	unlock, err := s.lock(ctx, db, d)
 	if err != nil {
-		return fmt.Errorf("wait for the migration by another node: %w", err)
+		return fmt.Errorf("wait for another node's migration: %w", err)
 	}
 	defer unlock()
 	files, err := s.filesFor(ctx, db, d)
@@ -163,7 +163,7 @@ func (s *Set) checkApplied(ctx context.Context, db *bun.DB, d *sqldialect.Dialec
 // any date format and any MySQL sql_select_limit.
 func (s *Set) readApplied(ctx context.Context, db *bun.DB) (applied []string, err error) {
 	if err := db.NewSelect().Table(s.stateTable()).Column("name").Limit(1_000_000).Scan(ctx, &applied); err != nil {
-		return nil, fmt.Errorf("read the state of the migrations: %w", err)
+		return nil, fmt.Errorf("read migration status: %w", err)
 	}
 	return applied, nil
 }
@@ -173,7 +173,7 @@ func (s *Set) readApplied(ctx context.Context, db *bun.DB) (applied []string, er
 func checkNewerRelease(known *migrate.Migrations, applied []string) error {
 	for _, name := range applied {
 		if strings.HasSuffix(name, "00") && !slices.ContainsFunc(known.Sorted(), func(m migrate.Migration) bool { return m.Name == name }) {
-			return fmt.Errorf("a newer release has changed the tables (migration %s), and this release cannot use them", name)
+			return fmt.Errorf("a newer release has migrated the tables (migration %s) and this release cannot use them; upgrade this node", name)
 		}
 	}
 	return nil
@@ -267,7 +267,7 @@ func (s *Set) migrator(db *bun.DB, d *sqldialect.Dialect, migrations *migrate.Mi
 	)
 }
 
-var errApplied = errors.New("another node has applied the migration")
+var errApplied = errors.New("another node already applied the migration")
 
 // checkNotApplied returns errApplied if another node has applied the migration. It runs in the
 // transaction of the migration, which on SQLite is the only protection against concurrent

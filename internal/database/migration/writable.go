@@ -15,7 +15,7 @@ func (s *Set) checkWritable(ctx context.Context, pool *sqlpool.Pool, probes *sql
 	if pool.Dialect == sqldialect.SQLite && probes != nil {
 		// A locked database just means that another connection is writing.
 		if err := s.tryWrite(ctx, pool); err != nil && !pool.Dialect.IsTransient(err) {
-			return fmt.Errorf("check whether the database accepts changes: %w", err)
+			return fmt.Errorf("check whether the database is writable: %w", err)
 		}
 		return nil
 	}

@@ -73,7 +73,7 @@ func newConfig(dsn string, options Options) (*config, error) {
 // invalid returns an error about a parameter. It omits the value, which could be part of a
 // password.
 func invalid(name, problem string) error {
-	return fmt.Errorf("%s of the PostgreSQL DSN or environment %s", name, problem)
+	return fmt.Errorf("%s in the PostgreSQL DSN or environment %s", name, problem)
 }
 
 // embeddedDSN matches URL credentials or semicolon-separated pairs inside a parameter's value.
@@ -109,7 +109,7 @@ func redactParseError(err error) error {
 	}
 	text := err.Error()
 	if strings.Contains(text, " CA ") {
-		return invalid("sslrootcert", "is not a readable file with certificates")
+		return invalid("sslrootcert", "is not a readable certificate file")
 	}
 	for _, name := range []string{
 		"sslmode", "sslcertmode", "sslpassword", "sslkey", "service", "channel_binding", "require_auth",
@@ -205,7 +205,7 @@ func (c *config) readHosts(p parameters) error {
 		addresses := strings.Split(list, ",")
 		// A Unix socket has no TLS config, so replacing it with an address would bypass sslmode.
 		if len(addresses) != len(c.hosts) || slices.ContainsFunc(c.hosts, func(h *host) bool { return strings.HasPrefix(h.name, "/") }) {
-			return invalid("hostaddr", "needs a name in host for each address")
+			return invalid("hostaddr", "requires one host name in host for each address")
 		}
 		for i, address := range addresses {
 			c.hosts[i].name = cmp.Or(address, c.hosts[i].name)

@@ -46,7 +46,7 @@ func (s *pgxSession) call(run func() error) error {
 	_ = s.owner.socket.SetWriteDeadline(deadline(s.owner.connector.WriteTimeout))
 	err := run()
 	if s.owner.unreplicated.Swap(false) && err == nil { // the server reports success, with a warning
-		return errors.New("the wait for the synchronous standby was cancelled")
+		return errors.New("the wait for synchronous replication was canceled; the commit may not have reached the standby")
 	}
 	return err
 }

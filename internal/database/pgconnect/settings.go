@@ -73,8 +73,8 @@ func (c *conn) configure(ctx context.Context, session *pgconn.PgConn) error {
 		case strings.HasSuffix(name, "_timeout") || slices.Contains(local, name):
 			c.localSettings += fmt.Sprintf("SET LOCAL %s = %s;", pgx.Identifier{name}.Sanitize(), quote(value))
 		case !isDefault(value, defaults[name]):
-			return invalid(name, "would reach other clients of the pooler; set it with ALTER ROLE, "+
-				"or add pool_mode=session if each client keeps its session")
+			return invalid(name, "would leak to the pooler's other clients; "+
+				"set it with ALTER ROLE, or add pool_mode=session if each client keeps its session")
 		}
 	}
 	return session.Exec(ctx, script).Close()

@@ -168,7 +168,7 @@ func Of(db *bun.DB) (*Dialect, error) {
 	case dialect.SQLite:
 		return SQLite, nil
 	default:
-		return nil, fmt.Errorf("%s is not supported; PostgreSQL, MySQL, MariaDB and SQLite are", name)
+		return nil, fmt.Errorf("%s is not supported; use PostgreSQL, MySQL, MariaDB or SQLite", name)
 	}
 }
 
@@ -270,7 +270,7 @@ func (d *Dialect) CheckWritable(ctx context.Context, db *sql.DB) error {
 	for range db.Stats().Idle + 1 {
 		closed, err := d.CloseIfReadOnly(ctx, db)
 		if err != nil {
-			return fmt.Errorf("check whether the database accepts changes: %w", err)
+			return fmt.Errorf("check whether the database is writable: %w", err)
 		}
 		if !closed {
 			return nil

@@ -12,7 +12,7 @@ import (
 
 // ErrNoStandby means that a write was not sent because earlier commits are still waiting for a
 // synchronous standby.
-var ErrNoStandby = errors.New("commits wait for a synchronous standby of the database")
+var ErrNoStandby = errors.New("earlier commits are still waiting for a synchronous standby")
 
 // These queries count the user's running statements whose age in seconds is within a range. They
 // also return the age of the oldest one that is waiting for a standby, or NULL.

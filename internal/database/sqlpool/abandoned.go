@@ -228,7 +228,7 @@ type reportingConn interface {
 	Report(onAbandon func(started time.Time), onClose func())
 }
 
-var errPoolExhausted = fmt.Errorf("%w: statements that have timed out still run in the database, and count against the pool", sqldialect.ErrNoConnection)
+var errPoolExhausted = fmt.Errorf("%w: the pool is exhausted by timed-out statements that are still running in the database", sqldialect.ErrNoConnection)
 
 // Connect opens a connection if the pool has room for it, counting abandoned statements.
 func (c *ownConnector) Connect(ctx context.Context) (driver.Conn, error) {

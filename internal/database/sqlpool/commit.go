@@ -12,7 +12,7 @@ import (
 )
 
 // ErrUnconfirmed means that changes may or may not have been committed.
-var ErrUnconfirmed = errors.New("the database has not confirmed the commit")
+var ErrUnconfirmed = errors.New("the database did not confirm the commit")
 
 // Change is a statement that must affect a row. An UPDATE must end with a WHERE clause whose
 // conditions are joined by AND. Changes that are committed together must use distinct argument

@@ -13,7 +13,7 @@ import (
 type concealedError struct{ cause error }
 
 func (*concealedError) Error() string {
-	return "an earlier error has ended the transaction of the request; return this error, and do not repeat the statement"
+	return "an earlier error aborted the request's transaction; return this error instead of retrying the statement"
 }
 
 func (e *concealedError) Is(target error) bool { return errors.Is(e.cause, target) }
@@ -82,7 +82,7 @@ func (t *Tx) logConcealedError() {
 	if cause == nil || t.work.Warnings == nil {
 		return
 	}
-	const message = "a mutation continued after an error that aborted its transaction; " +
-		"return that error, or prevent it, for example with ON CONFLICT"
+	const message = "a mutation continued after an error aborted its transaction; " +
+		"return that error, or avoid it (for example, with ON CONFLICT)"
 	t.work.Warnings.Logger.WarnContext(t.ctx, message, slog.Any("cause", cause))
 }

@@ -107,7 +107,7 @@ func (t *Tx) abortsTransaction(err error) bool {
 
 // errCancelledAfterError marks a statement whose context was canceled with a cause, as an
 // errgroup's is after its first error.
-var errCancelledAfterError = errors.New("the statement was cancelled after an error")
+var errCancelledAfterError = errors.New("the statement was canceled because of an earlier error")
 
 // withContextError adds ctx's error to err if ctx is done. Drivers report cancellation in many
 // different ways, and may close the connection even though the statement succeeded.

@@ -73,7 +73,7 @@ func (t *Tx) checkIntact() (err error) {
 		if t.pool.RefuseCommits == nil { // later statements may have been committed
 			t.result, t.discard = Unknown, true
 		}
-		return fmt.Errorf("the transaction has ended early; has the handler ignored a failed statement? %w", err)
+		return fmt.Errorf("the transaction ended early; did the handler ignore a failed statement? %w", err)
 	case d == sqldialect.Postgres && !t.pool.UsesPgx && !t.work.ReturnsAllErrors && t.work.Finish == nil:
 		// After a failed statement, PostgreSQL turns COMMIT into a rollback, which pgdriver reports
 		// as a success.

@@ -21,9 +21,10 @@ func Join(pool *sql.DB) *sql.DB {
 }
 
 var (
-	errJoinedPool = errors.New("the store uses the result of Join; create the store or the guard on the pool that you pass to Join")
-	errSeparateTx = errors.New("the statement has the context of a mutation, but its transaction has begun without that context, " +
-		"and would be committed separately; pass the context to BeginTx, or call GORM's WithContext before Begin or Transaction")
+	errJoinedPool = errors.New("the store was created on the result of Join; create the store or guard on the pool that you pass to Join instead")
+	errSeparateTx = errors.New("the statement uses a mutation's context, " +
+		"but its transaction was started without that context and would commit separately; " +
+		"pass the context to BeginTx, or call GORM's WithContext before Begin or Transaction")
 )
 
 func isJoined(db *sql.DB) bool {

@@ -101,7 +101,7 @@ func (t *Tx) finishLate(errWrite error) {
 	}
 	for _, verb := range verbs {
 		if _, err := t.tx.Tx.ExecContext(t.ctx, verb+lateSavepoint); err != nil {
-			t.Fail(fmt.Errorf("end the savepoint of a late write: %w", t.explain(err)))
+			t.Fail(fmt.Errorf("end the savepoint for a late write: %w", t.explain(err)))
 			return
 		}
 	}

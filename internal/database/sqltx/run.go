@@ -34,7 +34,7 @@ var (
 	// ignored, and would do so again.
 	ErrRefused = errors.New("permanent error")
 	// ErrStale means that a compare-and-swap failed. It makes Run rerun the work.
-	ErrStale = errors.New("another transaction has changed the row")
+	ErrStale = errors.New("the row was changed by a concurrent transaction")
 )
 
 // staleTimeout limits the time spent on reruns after ErrStale. Their number is unlimited, because
@@ -169,8 +169,8 @@ func (t *Tx) checkIgnoredErrors() error {
 		return err
 	}
 	if err := t.checkUsable(); err != nil {
-		return fmt.Errorf("the handler has ignored an error that has ended its transaction; "+
-			"return it, or prevent it, for example with ON CONFLICT: %w", err)
+		return fmt.Errorf("the handler ignored an error that aborted its transaction; "+
+			"return the error, or avoid it (for example, with ON CONFLICT): %w", err)
 	}
 	return nil
 }
@@ -246,7 +246,7 @@ func (t *Tx) commit(begun bool) error {
 			return err
 		}
 	case t.openRows:
-		return errors.New("the handler has not closed its pgx.Rows or pgx.BatchResults")
+		return errors.New("the handler did not close its pgx.Rows or pgx.BatchResults")
 	case t.pool.InlineCommit && len(changes) == 1:
 		return t.send(func() error { return t.pool.CommitInline(t.ctx, t.tx.Tx, changes[0]) })
 	}

@@ -20,13 +20,14 @@ const (
 
 // ErrCommitRolledBack means that Savepoint.Commit rolled back instead, because an earlier error had
 // aborted the transaction.
-var ErrCommitRolledBack = errors.New("the commit has become a rollback")
+var ErrCommitRolledBack = errors.New("the commit resulted in a rollback")
 
 var (
-	errWeakIsolation = errors.New("the transaction must run again at a stricter isolation level")
-	errUndidOthers   = errors.New("the handler has rolled back its own transaction, and that has also undone statements " +
-		"that it ran outside of this transaction meanwhile; end the transaction before these statements")
-	errUndoneByOther = fmt.Errorf("%w, because the rollback of an overlapping transaction of the handler has undone it", sql.ErrTxDone)
+	errWeakIsolation = errors.New("the transaction must be rerun at a stricter isolation level")
+	errUndidOthers   = errors.New("the handler rolled back its own transaction, " +
+		"which also undid statements that it had run outside that transaction while it was open; " +
+		"end the transaction before running those statements")
+	errUndoneByOther = fmt.Errorf("%w: it was undone when the handler rolled back an overlapping transaction", sql.ErrTxDone)
 )
 
 // savepoints tracks a Tx's savepoints.

@@ -6,7 +6,7 @@ import (
 
 // undoLog records the statements that run under the savepoints of bun and GORM, so that a rollback
 // doesn't silently undo another goroutine's write. Unlike a Savepoint, such a savepoint is only SQL
-// text, and nothing says which statements belong to it. The commit is refused if there is evidence
+// text, and nothing says which statements belong to it. The commit is rejected if there is evidence
 // that a write didn't (foreign_write.go). Without evidence, a warning is logged.
 type undoLog struct {
 	open    []loggedSavepoint

@@ -22,42 +22,42 @@ type warning struct {
 var (
 	lateStatement = warning{
 		slog.LevelError,
-		"a statement was refused, because its context belongs to a mutation whose transaction has ended; " +
-			"the mutation was not committed, or the statement has used a transaction that it got before the commit; " +
-			"let the function wait for its goroutines, or give them a context that does not come from the request",
+		"rejected a statement whose context belongs to a mutation that has already ended its transaction; " +
+			"either the mutation did not commit, or the statement used a transaction obtained before the commit; " +
+			"wait for goroutines before returning, or give them a context that is not derived from the request",
 	}
 	concurrentRollback = warning{
 		slog.LevelWarn,
-		"a mutation rolled back a savepoint, and its statements have run concurrently; " +
-			"the rollback also undoes what other goroutines have written since the savepoint; " +
-			"use the transaction from one goroutine at a time, or wait for the others before RunInTx or BeginTx",
+		"a mutation that runs statements concurrently rolled back a savepoint, " +
+			"which also undoes what other goroutines wrote after the savepoint; " +
+			"use the transaction from one goroutine at a time, or wait for the others before calling RunInTx or BeginTx",
 	}
 	statementDuringRows = warning{
 		slog.LevelWarn,
-		"a mutation started a statement while rows were open, and pgdriver then drops the remaining rows without an error; " +
+		"a mutation started a statement while rows were open, which makes pgdriver silently drop the remaining rows; " +
 			"close the rows before the next statement, or open the pool with sqlstore.OpenDB",
 	}
 	otherPool = warning{
 		slog.LevelWarn,
-		"the pool of Join is not the pool of the store, but a mutation runs its statements in the store's database; " +
-			"create the guard on the pool that you pass to Join, and use a pool for another database without Join",
+		"the pool passed to Join is not the store's pool, but a mutation's statements run in the store's database; " +
+			"create the guard on the pool that you pass to Join, and don't use Join for another database's pool",
 	}
 	limitOnJoin = warning{
 		slog.LevelWarn,
-		"SetMaxOpenConns on the result of Join does not limit mutations, because they would wait for each other; " +
+		"SetMaxOpenConns on the result of Join does not limit mutations, because they would block each other; " +
 			"set the limit on the pool that you pass to Join",
 	}
 	postgresSessionLock = warning{
 		slog.LevelError,
-		"a mutation uses a lock of the connection, such as pg_advisory_lock; the unlock comes before the commit, " +
-			"so another request can read old rows and overwrite the change; " +
-			"use pg_advisory_xact_lock or SELECT ... FOR UPDATE, which last until the commit",
+		"a mutation uses a session-level lock such as pg_advisory_lock; " +
+			"it is released before the commit, so another request can read stale rows and overwrite the change; " +
+			"use pg_advisory_xact_lock or SELECT ... FOR UPDATE, which hold the lock until the commit",
 	}
 	mysqlSessionLock = warning{
 		slog.LevelError,
-		"a mutation uses GET_LOCK, which is a lock of the connection; the unlock comes before the commit, " +
-			"so another request can read old rows and overwrite the change; " +
-			"use SELECT ... FOR UPDATE, which lasts until the commit",
+		"a mutation uses GET_LOCK, a session-level lock; " +
+			"it is released before the commit, so another request can read stale rows and overwrite the change; " +
+			"use SELECT ... FOR UPDATE, which holds the lock until the commit",
 	}
 )
 

@@ -33,9 +33,9 @@ type Files struct {
 
 var (
 	// ErrApplied means that a version of the table contains at least a part of the commit.
-	ErrApplied = errors.New("a version of the table contains the commit")
+	ErrApplied = errors.New("the commit appears in a version of the table")
 	// ErrUndecided means that the log lacks the versions that would show the commit.
-	ErrUndecided = errors.New("the table's metadata log does not reach back to the commit")
+	ErrUndecided = errors.New("the table's metadata log does not go back far enough to show the commit")
 )
 
 // RuleOut returns nil if a version of a table proves that current uses none of the commit's files.

@@ -8,7 +8,7 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/tables"
 )
 
-var errNoTrace = errors.New("an earlier application would have left no trace in the table")
+var errNoTrace = errors.New("the table would show no trace of the transaction if it had already been applied")
 
 // RuleOutTransaction returns nil if one table's history shows that a whole transaction was never
 // applied. commit is the transaction's change to that table, and has passed [RuleOut].

@@ -29,7 +29,7 @@ func CallWithin[T any](ctx context.Context, limit time.Duration, call func(conte
 		var err error
 		defer func() {
 			if value := recover(); value != nil { // a panic here would crash the server
-				err = fmt.Errorf("panic in the client of the object store: %v", value)
+				err = fmt.Errorf("panic in the object store client: %v", value)
 			}
 			done <- err
 		}()

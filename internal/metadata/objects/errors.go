@@ -12,13 +12,13 @@ import (
 
 const (
 	// ErrInvalidName means that no object can have this name.
-	ErrInvalidName = storage.Refusal("the object store does not accept this name")
+	ErrInvalidName = storage.Refusal("the object store rejects this name")
 	// ErrNoBucket doesn't prove that a file is missing, since the server's endpoint may be wrong.
 	ErrNoBucket = storage.Refusal("the bucket does not exist")
 )
 
 // ErrStalled is returned for a call that exceeded its time limit.
-var ErrStalled = errors.New("the object store does not respond")
+var ErrStalled = errors.New("the object store is not responding")
 
 // Unknown wraps an object store failure that says nothing about the file. It hides the cause from
 // errors.Is, because a missing credentials file, for example, also matches fs.ErrNotExist.

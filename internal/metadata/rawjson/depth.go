@@ -16,7 +16,7 @@ const (
 	depthPerByte  = 12
 )
 
-var errTooDeep = errors.New("the text is nested too deep for its size")
+var errTooDeep = errors.New("the JSON is nested too deeply for its size")
 
 // checkNesting returns an error if text is nested so deeply that iceberg-go would take too long to
 // read it.

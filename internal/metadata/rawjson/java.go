@@ -27,14 +27,14 @@ func CheckJavaLimits(text Value) error {
 		case '"':
 			length := len(token) - len(`""`)
 			if length > maxStringLength {
-				return fmt.Errorf("the string %s has more than %d bytes", shorten(token[1:]), maxStringLength)
+				return fmt.Errorf("the string %s is longer than %d bytes", shorten(token[1:]), maxStringLength)
 			}
 			if length > MaxNameLength && r.Peek() == ':' {
-				return fmt.Errorf("the key %s has more than %d bytes", shorten(token[1:]), MaxNameLength)
+				return fmt.Errorf("the key %s is longer than %d bytes", shorten(token[1:]), MaxNameLength)
 			}
 		case '{', '[':
 			if depth++; depth > maxNesting {
-				return fmt.Errorf("the text is nested too deep: more than %d levels", maxNesting)
+				return fmt.Errorf("the JSON is nested too deeply: more than %d levels", maxNesting)
 			}
 		case '}', ']':
 			depth--

@@ -18,9 +18,9 @@ func CheckNames(text Value, known ...string) error {
 		switch i := slices.IndexFunc(known, func(k string) bool { return strings.EqualFold(k, name) }); {
 		case i < 0:
 		case name != known[i]:
-			problem = fmt.Errorf("the member %q must be spelled %q", name, known[i])
+			problem = fmt.Errorf("field %q must be spelled %q", name, known[i])
 		case values[i] != nil && !bytes.Equal(values[i], value):
-			problem = fmt.Errorf("the member %q has two values", name)
+			problem = fmt.Errorf("field %q appears twice with different values", name)
 		default:
 			values[i] = value
 		}

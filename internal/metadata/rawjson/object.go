@@ -55,7 +55,7 @@ func Check(text Value) error {
 	// encoding/json is slower, but it describes the error and, like Java, accepts unpaired
 	// surrogates.
 	if !utf8.Valid(text) {
-		return errors.New("the text is not valid UTF-8")
+		return errors.New("the JSON is not valid UTF-8")
 	}
 	err := json.Unmarshal(text, new(Value))
 	var syntax *json.SyntaxError

@@ -27,7 +27,7 @@ func AsInt64(text Value) (int64, error) {
 func AsInt32(text Value) (int, error) {
 	n, err := AsInt64(text)
 	if err == nil && (n < math.MinInt32 || n > math.MaxInt32) {
-		err = typeError("an integer of 32 bits", text)
+		err = typeError("a 32-bit integer", text)
 	}
 	return int(n), err
 }

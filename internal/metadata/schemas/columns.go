@@ -60,7 +60,7 @@ func (s *Schema) addColumns(fields []Field, parent *Column, prefix string) error
 		case s.names[name] != nil:
 			return fmt.Errorf("multiple fields for name %s: %d and %d", name, s.names[name].ID, field.ID)
 		case field.Type.Kind == Unknown && field.Required:
-			return fmt.Errorf("field %s has the type unknown and must be optional", name)
+			return fmt.Errorf("field %s has type unknown, so it must be optional", name)
 		}
 		s.columns[field.ID], s.names[name] = column, column
 		if err := s.addColumns(field.Type.Fields, column, name+"."); err != nil {

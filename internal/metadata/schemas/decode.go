@@ -55,7 +55,7 @@ func (d *decoder) readType(text rawjson.Value) (*Type, error) {
 	}
 	object, err := rawjson.SplitObject(text)
 	if err != nil {
-		return nil, errors.New("expected the name of a type, or a struct, list or map")
+		return nil, errors.New("expected a type name, struct, list or map")
 	}
 	d.checkNames(text, "type", "fields", "element", "element-id", "element-required", "key", "key-id", "value", "value-id", "value-required")
 	t := &Type{Kind: Kind(requiredProperty(d, object, "type", rawjson.AsString))}

@@ -52,14 +52,14 @@ func isValidDefault(t *Type, value rawjson.Value) (valid bool, expected string) 
 		return err == nil, "true or false"
 	case Int:
 		_, err := rawjson.AsInt32(value)
-		return err == nil, "an integer of 32 bits"
+		return err == nil, "a 32-bit integer"
 	case Long:
 		_, err := rawjson.AsInt64(value)
-		return err == nil, "an integer of 64 bits"
+		return err == nil, "a 64-bit integer"
 	case Float, Double:
 		return numberPattern.Match(value) && bytes.ContainsAny(value, ".eE"), "a number such as 1.0"
 	case Decimal:
-		return hasScale(text, t.Scale), fmt.Sprintf("a string with %d digits after the point", t.Scale)
+		return hasScale(text, t.Scale), fmt.Sprintf("a string with %d digits after the decimal point", t.Scale)
 	case String:
 		return isString, "a string"
 	case UUID:

@@ -93,7 +93,7 @@ func (d *decoder) readSchema(text rawjson.Value) (*Schema, error) {
 	case kind != "struct":
 		return nil, invalid(fmt.Errorf("type must be struct, got %q", kind))
 	case lengthOfNames(fields, 0) > maxNames:
-		return nil, invalid(fmt.Errorf("the full names of all columns have more than %d bytes", maxNames))
+		return nil, invalid(fmt.Errorf("the combined length of all full column names exceeds %d bytes", maxNames))
 	}
 	s := &Schema{columns: map[int]*Column{}, names: map[string]*Column{}, text: text, invalidDefault: d.invalidDefault}
 	if err := s.addColumns(fields, nil, ""); err != nil {

@@ -32,7 +32,7 @@ func ParseTransform(name string) (Transform, error) {
 	}
 	switch width, err := strconv.ParseInt(parts[2], 10, 32); {
 	case err != nil:
-		return "", fmt.Errorf("invalid transform %.100s: the number needs more than 32 bits", name)
+		return "", fmt.Errorf("invalid transform %.100s: the number does not fit in 32 bits", name)
 	case parts[1] != "bucket" && parts[1] != "truncate":
 		return Transform(name), nil
 	case width == 0:

@@ -22,11 +22,11 @@ type Refusal string
 func (r Refusal) Error() string { return string(r) }
 
 // ErrNotAFile is the error for a directory, pipe or device.
-const ErrNotAFile = Refusal("unreadable: it is not a regular file")
+const ErrNotAFile = Refusal("unreadable: not a regular file")
 
 // ErrRejected means that storage is working but will never accept this kind of request. Unlike a
 // [Refusal], it is not the client's fault.
-var ErrRejected = errors.New("the storage refuses the server's request")
+var ErrRejected = errors.New("storage rejected the server's request")
 
 // IsMissing reports whether an error means that a file does not exist.
 func IsMissing(err error) bool {
@@ -53,7 +53,7 @@ func rejectionReason(err error) error {
 		return syscall.ENOTDIR
 	// os.Root does not export this error.
 	case strings.HasSuffix(path.Err.Error(), "path escapes from parent"):
-		return Refusal("a link leads outside of the locations that this catalog may use")
+		return Refusal("a symbolic link points outside the locations that this catalog may use")
 	}
 	return nil
 }
@@ -89,13 +89,13 @@ func AccessError(verb, location string, err error) error {
 	case errors.Is(err, context.Canceled):
 		return cause
 	case errors.Is(err, ErrRejected):
-		return fault.Wrap(cause, fault.Denied, "Cannot %s file: %s: %v; the server's log has the reason", verb, location, ErrRejected)
+		return fault.Wrap(cause, fault.Denied, "Cannot %s file: %s: %v; see the server log for the cause", verb, location, ErrRejected)
 	case lacksHardLinks(err):
 		return fault.Wrap(cause, fault.Denied, "Cannot %s file: %s: the file system does not support hard links", verb, location)
 	case errors.Is(err, fs.ErrPermission):
-		return fault.Wrap(cause, fault.Denied, "Cannot %s file: %s: this server has no access", verb, location)
+		return fault.Wrap(cause, fault.Denied, "Cannot %s file: %s: the server was denied access", verb, location)
 	}
-	return fault.Wrap(cause, fault.Unavailable, "Cannot %s file: %s: the storage is unavailable", verb, location)
+	return fault.Wrap(cause, fault.Unavailable, "Cannot %s file: %s: storage is unavailable", verb, location)
 }
 
 // lacksHardLinks reports whether err comes from a file system without hard links, such as exFAT.

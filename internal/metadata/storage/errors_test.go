@@ -27,7 +27,7 @@ func TestLinkErrorsNameTheCause(t *testing.T) {
 	for code, want := range map[syscall.Errno]string{
 		syscall.EPERM:   "the file system does not support hard links",
 		syscall.ENOTSUP: "the file system does not support hard links",
-		syscall.EACCES:  "this server has no access",
+		syscall.EACCES:  "the server was denied access",
 	} {
 		got := storage.WriteError("file", &os.LinkError{Op: "link", Err: code})
 		if !fault.Is(got, fault.Denied) || !strings.Contains(got.Error(), want) {

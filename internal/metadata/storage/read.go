@@ -81,13 +81,13 @@ func Unpack(ctx context.Context, content []byte, limit int64) ([]byte, error) {
 	if _, isBusy := errors.AsType[*runtime.Error](err); isBusy {
 		return nil, err
 	} else if errors.Is(err, compression.ErrTooLarge) {
-		return nil, limitError(limit, "it needs more than %d MiB for decompression", limit>>20)
+		return nil, limitError(limit, "decompressing it requires more than %d MiB", limit>>20)
 	} else if err != nil {
 		return nil, Refusal("unreadable: decompress: " + err.Error())
 	}
 	entries := parsedEntries(text)
 	if entries*entrySize > limit {
-		return nil, limitError(limit, "it has more than %d list elements and object members", limit/entrySize)
+		return nil, limitError(limit, "it contains more than %d array elements and object fields", limit/entrySize)
 	}
 	return text, work.Reserve(ctx, max(int64(len(text)), entries*entrySize))
 }
@@ -96,7 +96,7 @@ func Unpack(ctx context.Context, content []byte, limit int64) ([]byte, error) {
 // it would help.
 func limitError(limit int64, format string, count int64) Refusal {
 	if limit < compression.MaxSize {
-		format += "; to allow more, increase the server's limits.work"
+		format += "; increase the server's limits.work setting to allow more"
 	}
 	return Refusal(fmt.Sprintf(format, count))
 }

@@ -95,7 +95,7 @@ func TestCreateCommitInAnyOrder(t *testing.T) {
 	}
 }
 
-// Apache's implementation refuses these orders too.
+// Apache's implementation rejects these orders too.
 func TestCreateCommitInInvalidOrder(t *testing.T) {
 	t.Parallel()
 	for updates, text := range map[string]string{
@@ -151,7 +151,7 @@ var optionalFields = []string{
 	`{"action":"remove-snapshot-ref","ref-name":"main"}`,
 }
 
-// Null means the same as an absent member, and the metadata does not contain it.
+// Null means the same as an absent field, and the metadata does not contain it.
 func TestOptionalMembers(t *testing.T) {
 	t.Parallel()
 	base := apply(t, build(t, `{"name":"t","schema":`+twoColumns+`,"properties":{"format-version":"3","owner":"x"}}`),
@@ -180,7 +180,7 @@ func TestCreateWithNulls(t *testing.T) {
 	}
 }
 
-// Apache accepts these updates. The name of each case is the reason why this engine refuses it.
+// Apache accepts these updates. The name of each case is the reason why this engine rejects it.
 func TestStricterThanApache(t *testing.T) {
 	t.Parallel()
 	base := create(t, 2)

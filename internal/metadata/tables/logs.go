@@ -58,7 +58,7 @@ func (s *state) completeSnapshotLog() error {
 	if time, isNew := s.added[s.currentSnapshot]; isNew && isMuchEarlier(s.clock, time) {
 		// Accepting it would lock out all other writers until that time.
 		return fault.New(fault.IllegalArgument,
-			"Invalid snapshot timestamp %d: more than a minute after the time of the server, %d", time, s.clock)
+			"Invalid snapshot timestamp %d: more than a minute ahead of the server's time %d", time, s.clock)
 	}
 	if err := s.trimSnapshotLog(); err != nil {
 		return err

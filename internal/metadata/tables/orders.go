@@ -24,7 +24,7 @@ func readOrder(text rawjson.Value) ([]sortField, error) {
 	r := metadata.NewReader("sort order", text)
 	fields := metadata.Read(r, "fields", rawjson.ArrayOf(readSortField))
 	if (r.Int32("order-id") == 0) != (len(fields) == 0) {
-		r.Fail("order-id must be 0 if, and only if, the order has no fields")
+		r.Fail("order-id must be 0 if and only if the order has no fields")
 	}
 	return fields, r.Err()
 }

@@ -53,6 +53,6 @@ func TestFirstAppendKeepsTheRowsOfARival(t *testing.T) {
 		}
 		later := apply(t, base, join(add(2, 1, 2), setRef("main", 2, "")))
 		checkRejected(t, later, join(add(3, 1, 2), setRef("main", 3, "")), fault.CommitFailed, "Validation failed, please retry")
-		checkUnchanged(t, base, join(add(1, 0, 1), setRef("main", 1, ""))) // the rival's own repetition
+		checkUnchanged(t, base, join(add(1, 0, 1), setRef("main", 1, ""))) // the concurrent writer's own retry
 	}
 }

@@ -116,7 +116,7 @@ func (s *state) checkKeepsRows(name string, to *ref) error {
 		return nil
 	}
 	if s.overwrites.losesRows(name, from.snapshot, to.snapshot) {
-		return s.outdatedError("Snapshot %d was made for an earlier state of branch %s, which is now at snapshot %d", to.snapshot, name, from.snapshot)
+		return s.outdatedError("Snapshot %d is based on an earlier state of branch %s, which is now at snapshot %d", to.snapshot, name, from.snapshot)
 	}
 	return nil
 }

@@ -73,7 +73,7 @@ func TestInvalidCommitRequests(t *testing.T) {
 		`{"requirements":[{"type":"assert-ref-snapshot-id","ref":"main","snapshot-id":"5"}]}`:                                           "Invalid assert-ref-snapshot-id: field snapshot-id: expected an integer",
 		`{"updates":[{"action":"set-location"}]}`:                                                                                       "Invalid set-location: missing field location",
 		`{"updates":[{"action":"set-current-schema","schema-id":1.5}]}`:                                                                 "Invalid set-current-schema: field schema-id: expected an integer, got 1.5",
-		`{"updates":[{"action":"set-current-schema","schema-id":4294967296}]}`:                                                          "expected an integer of 32 bits",
+		`{"updates":[{"action":"set-current-schema","schema-id":4294967296}]}`:                                                          "expected a 32-bit integer",
 		`{"updates":[{"action":"set-properties","updates":{"a":1}}]}`:                                                                   `Invalid set-properties: field updates: expected a string for key "a"`,
 		`{"updates":[{"action":"remove-snapshots","snapshot-ids":[1,"2"]}]}`:                                                            "field snapshot-ids: element 1: expected an integer",
 		`{"updates":[{"action":"set-snapshot-ref","ref-name":"x","type":"twig","snapshot-id":1}]}`:                                      "expected branch or tag, got twig",

@@ -93,7 +93,7 @@ func (s *state) addSnapshot(added *snapshot) error {
 	case s.version == 1 && added.sequence != 0:
 		return fault.New(fault.Invalid, "Sequence number must be 0 in v1: %d", added.sequence)
 	case added.id == noSnapshot:
-		return fault.New(fault.Invalid, "Invalid snapshot-id: %d means no snapshot", added.id)
+		return fault.New(fault.Invalid, "Invalid snapshot-id: %d is reserved to mean no snapshot", added.id)
 	case added.sequence < 0:
 		return fault.New(fault.Invalid, "Invalid sequence number: %d", added.sequence)
 	case s.version > 1 && added.sequence <= s.lastSequence && added.parent != nil:

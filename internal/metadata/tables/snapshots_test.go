@@ -30,7 +30,7 @@ func TestInvalidSnapshots(t *testing.T) {
 	t.Parallel()
 	base := apply(t, create(t, 2), join(snapshot(1, 0, 5, start), setRef("main", 1, "")))
 	checkUnchanged(t, base, snapshot(1, 0, 6, start)) // the same files
-	checkRejected(t, base, strings.Replace(snapshot(1, 0, 6, start), "snap-", "other-", 1), fault.StateUnknown, "The table contains a snapshot of this commit")
+	checkRejected(t, base, strings.Replace(snapshot(1, 0, 6, start), "snap-", "other-", 1), fault.StateUnknown, "The table contains a snapshot from this commit")
 	checkRejected(t, base, join(snapshot(2, 0, 6, start), snapshot(2, 0, 6, start)), fault.IllegalArgument, "Snapshot already exists for id: 2")
 	const stale = "Validation failed, please retry: Cannot add snapshot with sequence number 5 older than last sequence number 5"
 	checkRejected(t, base, snapshot(2, 1, 5, start), fault.CommitFailed, stale)
@@ -55,12 +55,12 @@ func TestSnapshotMembers(t *testing.T) {
 	apply(t, create(t, 1), `{"action":"add-snapshot","snapshot":{"snapshot-id":1,"timestamp-ms":1700000000000,"manifests":["m"]}}`)
 }
 
-// iceberg-go ignores the case of member names, but other libraries do not.
+// iceberg-go ignores the case of field names, but other libraries do not.
 func TestSnapshotWithSimilarMembers(t *testing.T) {
 	t.Parallel()
 	base := apply(t, create(t, 2), snapshot(1, 0, 1, start))
 	checkRejected(t, base, `{"action":"add-snapshot","snapshot":{"snapshot-id":1,"SNAPSHOT-ID":2,"sequence-number":2,
-		"timestamp-ms":1700000000000,"manifest-list":"l"}}`, fault.StateUnknown, "The table contains a snapshot of this commit")
+		"timestamp-ms":1700000000000,"manifest-list":"l"}}`, fault.StateUnknown, "The table contains a snapshot from this commit")
 }
 
 func TestAddSnapshotToIncompleteTable(t *testing.T) {
@@ -178,7 +178,7 @@ func TestClockSkew(t *testing.T) {
 	expect(t, ahead, fmt.Sprint(start+61_000), "last-updated-ms")
 	created := apply(t, ahead, `{"action":"set-properties","updates":{"a":"b"}}`)
 	expect(t, created, fmt.Sprint(start+61_000), "last-updated-ms")
-	checkRejected(t, ahead, join(snapshot(2, 1, 2, start+61_001), setRef("main", 2, "")), fault.IllegalArgument, "after the time of the server")
+	checkRejected(t, ahead, join(snapshot(2, 1, 2, start+61_001), setRef("main", 2, "")), fault.IllegalArgument, "ahead of the server's time")
 	// A snapshot may be up to a minute older than the previous one.
 	apply(t, ahead, join(snapshot(2, 1, 2, start+1000), setRef("main", 2, "")))
 	checkRejected(t, ahead, join(snapshot(2, 1, 2, start+999), setRef("main", 2, "")), fault.Invalid,

@@ -84,7 +84,7 @@ func TestCommitToOldestTable(t *testing.T) {
 	expect(t, assigned, `"11111111-1111-4111-8111-111111111111"`, "table-uuid")
 }
 
-// After any valid updates, iceberg-go can read the table, and unknown members are unchanged.
+// After any valid updates, iceberg-go can read the table, and unknown fields are unchanged.
 func TestRandomUpdates(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
@@ -178,7 +178,7 @@ func drawUpdate(t *rapid.T, base *tables.Table, i, version int, sequence, next *
 	id := int64(1)<<62 + int64(i)
 	*snapshots = append(*snapshots, id)
 	if version == 1 {
-		// Without sequence numbers, only the parent shows that the snapshot replaces no rows of a rival.
+		// Without sequence numbers, only the parent shows that the snapshot replaces no rows of a concurrent writer.
 		current, _ := strconv.ParseInt(decodeField(t, base, "current-snapshot-id"), 10, 64) // 0 or -1 if there is none
 		return join(snapshot(id, max(current, 0), 0, start+int64(i)), setRef("main", id, ""))
 	}

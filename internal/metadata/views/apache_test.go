@@ -26,7 +26,7 @@ var optionalFields = []string{
 	`{"action":"set-location","location":"relative, or anything"}`,
 }
 
-// Null means the same as an absent member, and the metadata does not contain it.
+// Null means the same as an absent field, and the metadata does not contain it.
 func TestOptionalMembers(t *testing.T) {
 	t.Parallel()
 	base := create(t, `,"properties":{"owner":"x"}`)

@@ -103,7 +103,7 @@ func checkVersionInFile(text rawjson.Value) error {
 	r.Value("summary")
 	metadata.ReadOptional(r, "default-catalog", rawjson.AsString)
 	if strings.Contains(strings.Join(r.StringList("default-namespace"), ""), "\x00") {
-		r.Fail("field default-namespace: must not contain a zero byte")
+		r.Fail("field default-namespace: must not contain a NUL byte")
 	}
 	_, err := parseVersion(text)
 	return cmp.Or(err, r.Err())

@@ -10,7 +10,7 @@ import (
 	"github.com/onceberg/onceberg/internal/database/sqltx"
 )
 
-var errEndOfBatch = errors.New("the batch has no further result")
+var errEndOfBatch = errors.New("no more results in the batch")
 
 // bufferedBatch holds a batch's results in memory.
 type bufferedBatch struct {

@@ -65,7 +65,7 @@ func (r *bufferedRows) Scan(targets ...any) error {
 
 func (r *bufferedRows) Values() ([]any, error) {
 	if len(r.current) != len(r.fields) {
-		return nil, errors.New("there is no current row")
+		return nil, errors.New("no current row")
 	}
 	values := make([]any, len(r.current))
 	err := r.decode(func() (err error) {

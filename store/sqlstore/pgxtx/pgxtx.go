@@ -109,7 +109,7 @@ func (q querier) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row 
 // errBatchTransaction rejects a batch whose Commit would commit the request's changes without their
 // record.
 var errBatchTransaction = errors.New(
-	"a batch with BeginTx cannot join the transaction of the request; call Begin on the result of pgxtx.Join")
+	"a batch started with BeginTx cannot join the request's transaction; call Begin on the result of pgxtx.Join")
 
 // beginsTransaction reports whether BeginTx was called on batch, which pgx reveals only through the
 // batch's results.

@@ -33,7 +33,7 @@ type nativeTx struct{ pgx.Tx }
 // begin creates a savepoint.
 func (q sharedQuerier) begin(ctx context.Context, options pgx.TxOptions) (pgx.Tx, error) {
 	if options.BeginQuery != "" || options.CommitQuery != "" {
-		return nil, errors.New("a transaction with a BeginQuery or a CommitQuery cannot join the transaction of the request")
+		return nil, errors.New("a transaction with a BeginQuery or CommitQuery cannot join the request's transaction")
 	}
 	level, ok := isolationLevels[options.IsoLevel]
 	if !ok {
