@@ -122,7 +122,7 @@ func TestConfigRequestedByTransport(t *testing.T) {
 	}
 	for range 2 {
 		if status, _, err := transport.send(t, request.Clone(t.Context())); err != nil || status != 200 {
-			t.Errorf("%d %v", status, err)
+			t.Errorf("send() = %d, %v; want 200", status, err)
 		}
 	}
 	if len(transport.network.configRequests) != 1 {
@@ -130,7 +130,7 @@ func TestConfigRequestedByTransport(t *testing.T) {
 	}
 	r := transport.network.configRequests[0]
 	if r.method != "GET" || r.url != "http://catalog.test/a%2Fb/v1/config" || r.body != "" || r.key != "" {
-		t.Errorf("%+v", r)
+		t.Errorf("config request = %+v, want a GET of /a%%2Fb/v1/config with no body or key", r)
 	}
 	for name, want := range map[string]string{
 		"Authorization": "Bearer secret", "X-Iceberg-Access-Delegation": "vended-credentials",
@@ -235,7 +235,8 @@ func TestInvalidLifetime(t *testing.T) {
 			_, _, err := transport.createNamespace(t)
 			var e *client.Error
 			if !errors.As(err, &e) || e.Attempts != 0 || !strings.Contains(err.Error(), want) {
-				t.Errorf("%s: %v", value, err)
+				t.Errorf("createNamespace with lifetime %s: got error %v, want a client.Error with no attempts that contains %q",
+					value, err, want)
 			}
 		}
 		if len(transport.network.mutations) != 0 || len(transport.network.configRequests) != 1 {

@@ -261,7 +261,7 @@ func TestFirstAttemptIsRunning(t *testing.T) {
 	for _, a := range reports[1:4] {
 		var s *client.StatusError
 		if !errors.As(a.Cause, &s) || s.Status != 409 || s.Type != runtime.TypeInProgress || a.Pause < time.Second {
-			t.Errorf("%+v", a)
+			t.Errorf("attempt = %+v, want a 409 in-progress response and a pause of at least 1s", a)
 		}
 	}
 }

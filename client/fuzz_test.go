@@ -27,7 +27,7 @@ func FuzzConfig(f *testing.F) {
 		transport.network.configs = []reply{{status: 200, body: string(config)}}
 		body, err := transport.getConfig(t, "http://catalog.test/v1/config")
 		if err != nil || !bytes.Equal([]byte(body), config) {
-			t.Fatalf("%q %v", body, err)
+			t.Fatalf("getConfig() = %q, %v; want %q", body, err, config)
 		}
 		_, _, err = transport.createNamespace(t)
 		var e *client.Error
@@ -66,7 +66,7 @@ func FuzzRetryAfter(f *testing.F) {
 			}
 		}
 		if _, _, err := transport.createNamespace(t); !errors.Is(err, client.ErrAttempts) && !errors.Is(err, client.ErrLifetime) {
-			t.Errorf("%v", err)
+			t.Errorf("createNamespace() error = %v, want ErrAttempts or ErrLifetime", err)
 		}
 	})
 }
@@ -90,7 +90,7 @@ func FuzzPath(f *testing.F) {
 			t.Fatal(err)
 		}
 		if sent := transport.network.mutations; len(sent) != 1 || sent[0].url != u.String() || (sent[0].key != "") != (len(transport.attempts) == 1) {
-			t.Errorf("%+v", sent)
+			t.Errorf("sent %+v, want one request to %s, with a key only if OnAttempt reported it", sent, u)
 		}
 	})
 }

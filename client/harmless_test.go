@@ -46,7 +46,7 @@ func TestHarmlessRequestsOutlastAnOutage(t *testing.T) {
 		transport.network.configs = []reply{jsonReply(`{"defaults":{}}`)}
 		status, body, err := transport.send(t, newRequest(t, c.method, c.url, ""))
 		if status != 200 || body != whole.body || err != nil {
-			t.Errorf("%s %s: got %d, %q, %v", c.method, c.url, status, body, err)
+			t.Errorf("%s %s = %d, %q, %v; want 200, %q", c.method, c.url, status, body, err, whole.body)
 		}
 	}
 }
@@ -57,7 +57,7 @@ func TestRepeatedConfigurationIsCached(t *testing.T) {
 	transport.network.configs = []reply{{err: io.EOF}, jsonReply(`{"defa`), jsonReply(configWithKeys), htmlPage(400)}
 	_, body, err := transport.send(t, newRequest(t, "GET", "http://catalog.test/v1/config?warehouse=w", ""))
 	if body != configWithKeys || err != nil {
-		t.Fatalf("got %q, %v", body, err)
+		t.Fatalf("GET /v1/config = %q, %v; want %q", body, err, configWithKeys)
 	}
 	if !transport.sendsKey(t, namespaces) {
 		t.Error("the mutation has no key")
@@ -86,7 +86,7 @@ func TestFinalResponsesToHarmlessRequests(t *testing.T) {
 		transport := newTransportWith(t, resolveCommits, c.reply)
 		status, body, err := transport.send(t, newRequest(t, c.method, c.url, ""))
 		if status != c.reply.status || body != c.reply.body || err != nil {
-			t.Errorf("%s: got %d, %q, %v", name, status, body, err)
+			t.Errorf("%s: send() = %d, %q, %v; want %d, %q", name, status, body, err, c.reply.status, c.reply.body)
 		}
 		if got := len(transport.network.mutations); got != c.requests {
 			t.Errorf("%s: the catalog got %d requests, want %d", name, got, c.requests)
@@ -103,7 +103,7 @@ func TestDuckDBGetsAnErrorBeforeItsTimeout(t *testing.T) {
 	start := transport.clock.Now()
 	_, _, err := transport.send(t, request)
 	if _, ok := errors.AsType[*client.Error](err); !ok || client.IsStateUnknown(err) {
-		t.Errorf("got %v", err)
+		t.Errorf("send() error = %v, want a client.Error with a known state", err)
 	}
 	if waited := transport.clock.Now().Sub(start); waited > 15*time.Second {
 		t.Errorf("DuckDB has waited %v", waited)
@@ -129,7 +129,7 @@ func TestLoadMayOutlastTheAttemptTimeout(t *testing.T) {
 			o.Base = slowNetwork{5 * time.Second}
 		})
 		if status, _, err := transport.send(t, newRequest(t, "GET", orders, "")); status != 200 {
-			t.Errorf("got %d, %v", status, err)
+			t.Errorf("send() = %d, %v; want 200", status, err)
 		}
 	})
 }

@@ -24,7 +24,7 @@ func TestLifetime(t *testing.T) {
 	_, _, err := transport.createNamespace(t)
 	var e *client.Error
 	if !errors.As(err, &e) || !errors.Is(err, client.ErrLifetime) || e.Attempts < 27 || e.Attempts > 30 {
-		t.Errorf("%v", err)
+		t.Errorf("createNamespace() error = %v, want ErrLifetime after 27 to 30 attempts", err)
 	}
 	if took := transport.clock.Now().Sub(start); took >= 30*time.Minute || took < 28*time.Minute {
 		t.Errorf("the last attempt started after %v", took)
@@ -55,7 +55,7 @@ func TestDeadlineBeforeNextAttempt(t *testing.T) {
 		var e *client.Error
 		var s *client.StatusError
 		if !errors.As(err, &e) || !errors.As(err, &s) || !errors.Is(err, context.DeadlineExceeded) || e.Attempts != 1 || !e.Timeout() {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: Do() error = %v, want DeadlineExceeded wrapping the status of the only attempt", name, err)
 		}
 	}
 }
@@ -93,7 +93,7 @@ func TestBackoff(t *testing.T) {
 	want := []time.Duration{1, 2, 4, 8, 16, 32, 64, 100, 100}
 	got := pauses(t, icebergError(500, ""), func(*client.Options) {})
 	if len(got) != len(want) {
-		t.Fatalf("%v", got)
+		t.Fatalf("got pauses %v, want %d of them", got, len(want))
 	}
 	random := false
 	for i, longest := range want {
@@ -263,7 +263,7 @@ func TestAttemptTimeout(t *testing.T) {
 			_, err := transport.RoundTrip(newPost(t, namespaces+query))
 			var e *client.Error
 			if !errors.As(err, &e) || e.Attempts != 3 || !e.StateUnknown || !strings.Contains(err.Error(), "no response within 20s") {
-				t.Errorf("%q: %v", query, err)
+				t.Errorf("RoundTrip with query %q: got error %v, want state unknown after 3 attempts that timed out", query, err)
 			}
 			if took := time.Since(start).Truncate(time.Second); took != time.Minute {
 				t.Errorf("%q: three attempts took %v", query, took)
@@ -280,7 +280,7 @@ func TestClientTimeout(t *testing.T) {
 		var timeout interface{ Timeout() bool }
 		if !errors.Is(err, context.DeadlineExceeded) || !errors.As(err, &timeout) || !timeout.Timeout() ||
 			!strings.Contains(err.Error(), "may have been applied") {
-			t.Errorf("%v", err)
+			t.Errorf("Do() error = %v, want a timeout saying that the request may have been applied", err)
 		}
 	})
 }

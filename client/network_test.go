@@ -65,12 +65,13 @@ func TestRepeatedByNetHTTP(t *testing.T) {
 			_, err := transport.RoundTrip(newPost(t, namespaces))
 			var e *client.Error
 			if !errors.As(err, &e) || !e.StateUnknown || e.Attempts != 1 {
-				t.Errorf("%q: %v", second, err)
+				t.Errorf("second response %q: RoundTrip() error = %v, want state unknown after 1 attempt", second, err)
 			}
 			var s *client.StatusError
 			var dial *net.OpError
 			if status > 0 && (!errors.As(err, &s) || s.Status != status) || status == 0 && (!errors.As(err, &dial) || dial.Op != "dial") {
-				t.Errorf("%q: %v", second, err)
+				t.Errorf("second response %q: RoundTrip() error = %v, want status %d as its cause (0 means a dial error)",
+					second, err, status)
 			}
 		})
 	}
@@ -94,7 +95,7 @@ func TestConnectionRefused(t *testing.T) {
 	_, err = transport.RoundTrip(newPost(t, url+"/v1/namespaces"))
 	var e *client.Error
 	if !errors.As(err, &e) || e.Attempts != 3 || e.StateUnknown || !errors.Is(err, client.ErrAttempts) {
-		t.Errorf("%v", err)
+		t.Errorf("RoundTrip() error = %v, want ErrAttempts after 3 attempts, with a known state", err)
 	}
 }
 
@@ -120,7 +121,7 @@ func TestTLSError(t *testing.T) {
 		_, err := transport.RoundTrip(newPost(t, url+"/v1/namespaces"))
 		var e *client.Error
 		if !errors.As(err, &e) || e.StateUnknown || e.Attempts != 0 || !strings.Contains(err.Error(), "getConfig failed after 1 attempt:") {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: RoundTrip() error = %v, want getConfig to fail once and the mutation not to be sent", name, err)
 		}
 	}
 	if n := requests.Load(); n != 0 {

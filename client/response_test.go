@@ -93,10 +93,11 @@ func TestFirstResponse(t *testing.T) {
 			_, _, err = transport.createNamespace(t)
 			var e *client.Error
 			if !errors.As(err, &e) || e.StateUnknown != (test.want == retry) || e.Attempts != 10 || !errors.Is(err, client.ErrAttempts) {
-				t.Errorf("%v", err)
+				t.Errorf("createNamespace() error = %v, want ErrAttempts after 10 attempts with StateUnknown = %t",
+					err, test.want == retry)
 			}
 			if text := strings.Contains(err.Error(), "may have been applied"); text != e.StateUnknown {
-				t.Errorf("%v", err)
+				t.Errorf("error %q says that the request may have been applied: %t, want %t", err, text, e.StateUnknown)
 			}
 		})
 	}
@@ -109,7 +110,7 @@ func TestStateUnknownAfterEarlierAttempt(t *testing.T) {
 	_, _, err := transport.createNamespace(t)
 	var e *client.Error
 	if !errors.As(err, &e) || !e.StateUnknown {
-		t.Errorf("%v", err)
+		t.Errorf("createNamespace() error = %v, want state unknown", err)
 	}
 }
 
@@ -170,23 +171,23 @@ func TestResponseAfterLostResponse(t *testing.T) {
 			status, body, err := transport.createNamespace(t)
 			if test.want == final {
 				if err != nil || status != test.reply.status || body != test.reply.body {
-					t.Errorf("%d %q %v", status, body, err)
+					t.Errorf("createNamespace() = %d, %q, %v; want %d, %q", status, body, err, test.reply.status, test.reply.body)
 				}
 				return
 			}
 			var e *client.Error
 			var s *client.StatusError
 			if !errors.As(err, &e) || !e.StateUnknown || !errors.As(err, &s) || s.Status != test.reply.status {
-				t.Fatalf("%d %v", status, err)
+				t.Fatalf("createNamespace() = %d, %v; want state unknown caused by status %d", status, err, test.reply.status)
 			}
 			if test.want == refused {
 				if e.Attempts != 2 || e.Reason != nil {
-					t.Errorf("%v", err)
+					t.Errorf("createNamespace() error = %v, want 2 attempts and no Reason", err)
 				}
 				return
 			}
 			if e.Attempts != 10 || !errors.Is(err, client.ErrAttempts) || !s.Unrecognized || !strings.HasSuffix(err.Error(), " (not from an Iceberg catalog)") {
-				t.Errorf("%v", err)
+				t.Errorf("createNamespace() error = %v, want ErrAttempts after 10 attempts with unrecognized responses", err)
 			}
 			transport = newTransport(t, lost, test.reply, test.reply, created)
 			if status, _, err := transport.createNamespace(t); err != nil || status != 200 {
@@ -214,6 +215,6 @@ func TestLargeResponse(t *testing.T) {
 	// Errors are always read completely.
 	transport := newTransportWith(t, func(o *client.Options) { o.MaxBuffer = 30 }, reply{status: 502}, icebergError(409, "AlreadyExistsException"))
 	if status, _, err := transport.createNamespace(t); err != nil || status != 409 {
-		t.Errorf("%d %v", status, err)
+		t.Errorf("createNamespace() = %d, %v; want 409", status, err)
 	}
 }

@@ -25,7 +25,7 @@ func TestKeys(t *testing.T) {
 		request := newPost(t, namespaces)
 		header := request.Header.Clone()
 		if status, body, err := transport.send(t, request); err != nil || status != 200 || body != created.body {
-			t.Fatalf("%d %q %v", status, body, err)
+			t.Fatalf("send() = %d, %q, %v; want 200, %q", status, body, err, created.body)
 		}
 		if diff := cmp.Diff(header, request.Header); diff != "" {
 			t.Errorf("the caller's header has changed: %s", diff)
@@ -121,10 +121,10 @@ func TestOtherRequests(t *testing.T) {
 					r.Header.Set(generated.KeyHeader, key)
 				}
 				if status, body, err := transport.send(t, r); err != nil || status != 500 || body != failure.body {
-					t.Errorf("%d %s %v", status, body, err)
+					t.Errorf("send() = %d, %q, %v; want 500, %q", status, body, err, failure.body)
 				}
 				if sent := transport.network.mutations; len(sent) != 1 || sent[0].key != key {
-					t.Errorf("%+v", sent)
+					t.Errorf("sent %+v, want one request with key %q", sent, key)
 				}
 				if len(transport.network.configRequests) != 0 || len(transport.attempts) != 0 {
 					t.Errorf("%d requests for the configuration, %d calls of OnAttempt", len(transport.network.configRequests), len(transport.attempts))
@@ -143,7 +143,7 @@ func TestOpaqueURL(t *testing.T) {
 	r.URL.Opaque = "//catalog.test/v1/oauth/tokens"
 	status, body, err := transport.send(t, r)
 	if sent := transport.network.mutations; err != nil || status != 500 || body != failure.body || len(sent) != 1 || sent[0].key != "" {
-		t.Errorf("%d %s %v %+v", status, body, err, sent)
+		t.Errorf("send() = %d, %q, %v after sending %+v; want the 500 from one request without a key", status, body, err, sent)
 	}
 }
 
@@ -210,13 +210,13 @@ func TestError(t *testing.T) {
 	var e *client.Error
 	var s *client.StatusError
 	if !errors.As(err, &e) || !errors.As(err, &s) || !errors.Is(err, client.ErrAttempts) {
-		t.Fatal(err)
+		t.Fatalf("Do() error = %v, want a client.Error wrapping a StatusError and ErrAttempts", err)
 	}
 	if e.Operation != "createNamespace" || e.Key != transport.network.mutations[0].key || e.Attempts != 3 || !e.StateUnknown || e.Timeout() {
-		t.Errorf("%+v", e)
+		t.Errorf("Error = %+v, want createNamespace with the key that was sent, 3 attempts, state unknown and no timeout", e)
 	}
 	if s.Status != 503 || s.Type != "ServiceUnavailableException" || s.Message != "m" {
-		t.Errorf("%+v", s)
+		t.Errorf(`StatusError = %+v, want 503 ServiceUnavailableException with message "m"`, s)
 	}
 	want := `Post "http://catalog.test/v1/namespaces": client: createNamespace with key ` + e.Key + ` failed after 3 attempts` +
 		` and may have been applied; no attempts left: response 503 ServiceUnavailableException: m`
@@ -235,7 +235,7 @@ func TestOnAttempt(t *testing.T) {
 	}
 	attempts := transport.attempts
 	if len(attempts) != 3 {
-		t.Fatalf("%+v", attempts)
+		t.Fatalf("OnAttempt received %+v, want 3 attempts", attempts)
 	}
 	for i, a := range attempts {
 		if a.Number != i+1 || a.Operation.ID != "createNamespace" || a.Key != transport.network.mutations[0].key ||
@@ -246,7 +246,7 @@ func TestOnAttempt(t *testing.T) {
 	var s *client.StatusError
 	if !errors.Is(attempts[0].Cause, lost) || attempts[0].Status != 0 ||
 		!errors.As(attempts[1].Cause, &s) || s.Status != 503 || attempts[1].Status != 503 || attempts[2].Status != 200 {
-		t.Errorf("%+v", attempts)
+		t.Errorf("OnAttempt received %+v, want a lost response, a 503 and a 200", attempts)
 	}
 }
 
@@ -291,7 +291,7 @@ func TestRequestBody(t *testing.T) {
 		r.Method, r.Body, r.GetBody, r.ContentLength, r.Header = http.MethodDelete, body, nil, 0, nil
 		status, _, err := transport.send(t, r)
 		if sent := transport.network.mutations; err != nil || status != 204 || len(sent) != 2 || sent[0].body != "" || sent[0].key == "" {
-			t.Errorf("%s: %d %v %+v", name, status, err, sent)
+			t.Errorf("%s: send() = %d, %v after sending %+v; want 204 after two keyed requests with no body", name, status, err, sent)
 		}
 	}
 }

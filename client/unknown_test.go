@@ -94,7 +94,7 @@ func TestResentKeyStaysUnknown(t *testing.T) {
 		resend := newPost(t, namespaces)
 		resend.Header.Set(generated.KeyHeader, first.Key)
 		if status, _, err := transport.send(t, resend); !client.IsStateUnknown(err) {
-			t.Errorf("%s: %d, %v", name, status, err)
+			t.Errorf("%s: resending the key returned %d, %v; want state unknown", name, status, err)
 		}
 	}
 }
@@ -132,7 +132,7 @@ func TestErrorSurvivesClientTimeout(t *testing.T) {
 			transport := newTransportWith(t, func(o *client.Options) { o.Base = silentNetwork{config} })
 			_, err := (&http.Client{Transport: transport, Timeout: time.Second}).Do(newPost(t, namespaces))
 			if failure, ok := errors.AsType[*client.Error](err); !ok || !failure.StateUnknown || !failure.Timeout() {
-				t.Errorf("%s: %v", config, err)
+				t.Errorf("config %s: Do() error = %v, want a timeout with state unknown", config, err)
 			}
 		}
 		_, err := (&http.Client{Transport: silentNetwork{}, Timeout: time.Second}).Do(newPost(t, namespaces))

@@ -125,7 +125,7 @@ func TestOpenBucket(t *testing.T) {
 	t.Parallel()
 	for _, location := range []string{"", "lake", "s3://", "s3:///w", "file:///w", "s3://lake//w", "s3://lake/..", "s3://lake/w?secret", "s3://a:secret@lake/w"} {
 		if _, err := metadata.OpenBucket(location, new(memoryBucket), nil); err == nil || strings.Contains(err.Error(), "secret") {
-			t.Errorf("%q: %v", location, err)
+			t.Errorf("OpenBucket(%q) error = %v, want an error that omits the secret", location, err)
 		}
 	}
 	local := must(metadata.OpenWarehouse([]string{t.TempDir()}))
@@ -260,10 +260,10 @@ func TestWriteErrorIsAlwaysAResponse(t *testing.T) {
 		err := metadata.WriteError("s3://lake/file", cause)
 		got, ok := errors.AsType[*runtime.Error](err)
 		if !ok {
-			t.Fatalf("%v: got %v", cause, err)
+			t.Fatalf("WriteError(%v) = %v, want a *runtime.Error", cause, err)
 		}
 		if got.Status != 503 || !got.NotApplied || !errors.Is(err, cause) {
-			t.Errorf("%v: got %+v", cause, *got)
+			t.Errorf("WriteError(%v) = %+v, want a 503 with NotApplied that wraps the cause", cause, *got)
 		}
 	}
 }

@@ -80,7 +80,7 @@ func TestDamagedFiles(t *testing.T) {
 			status(metadata.LoadTable("f", content)), status(metadata.LoadView("f", content)),
 		}
 		if got != [...]int{400, 400, 0, 0} {
-			t.Errorf("%q: got %v", content, got)
+			t.Errorf("ParseTable, ParseView, LoadTable and LoadView of %q returned statuses %v, want [400 400 0 0]", content, got)
 		}
 	}
 }

@@ -39,7 +39,8 @@ func TestStorageFailures(t *testing.T) {
 			got, ok := errors.AsType[*runtime.Error](err)
 			if !ok || got.Status != c.status || got.Type != c.errorType || !got.NotApplied || (got.RetryAfter > 0) != (c.status == 503) ||
 				!strings.Contains(got.Message, "/w/file") || strings.Contains(got.Message, "secret") || !errors.Is(err, c.cause) {
-				t.Errorf("%v: got %+v", c.cause, err)
+				t.Errorf("storage error %v became %+v, want %d %s with NotApplied, naming the file but no secret",
+					c.cause, err, c.status, c.errorType)
 			}
 		}
 	}
@@ -67,7 +68,7 @@ func TestLoadAfterDeadline(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 0)
 	defer cancel()
 	if got := status(reader.LoadTableForCommit(ctx, "file")); got != 503 {
-		t.Errorf("got %d", got)
+		t.Errorf("LoadTableForCommit() returned status %d, want 503", got)
 	}
 }
 

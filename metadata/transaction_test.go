@@ -34,7 +34,7 @@ func TestCommitToMissingTable(t *testing.T) {
 			_, err := must(metadata.ParseCommit([]byte(missing.text))).Apply(runtime.WithRawBody(ctx, body), nil)
 			response, _ := errors.AsType[*runtime.Error](err)
 			if status(0, err) != 404 || response.Type != "NoSuchTableException" || response.NotApplied {
-				t.Errorf("%s: got %v", body, err)
+				t.Errorf("Apply() with body %s: got error %v, want 404 NoSuchTableException without NotApplied", body, err)
 			}
 		}
 		for first, want := range map[change]int{c.append("a"): 404, applied: 500} {

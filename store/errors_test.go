@@ -18,11 +18,11 @@ func TestErrorsDiffer(t *testing.T) {
 	}
 	for i, a := range all {
 		if !strings.HasPrefix(a.Error(), "store: ") {
-			t.Errorf("%q does not name the package", a)
+			t.Errorf(`error %q lacks the "store: " prefix`, a)
 		}
 		for j, b := range all {
 			if wrapped := fmt.Errorf("sqlstore: load: %w", a); errors.Is(wrapped, b) != (i == j) {
-				t.Errorf("%q matches %q: %t", a, b, i != j)
+				t.Errorf("errors.Is(%q, %q) = %t, want %t", a, b, i != j, i == j)
 			}
 		}
 	}

@@ -16,7 +16,7 @@ func TestSameComparesEveryBit(t *testing.T) {
 		principal.Principal[i/8] ^= 1 << (i % 8)
 		request.Request[i/8] ^= 1 << (i % 8)
 		if a.Same(principal) || a.Same(request) {
-			t.Fatalf("bit %d makes no difference", i)
+			t.Fatalf("Same() = true for bindings that differ in bit %d, want false", i)
 		}
 	}
 }
@@ -29,10 +29,10 @@ func TestTokensAreNew(t *testing.T) {
 		token := store.NewToken()
 		// 26 digits of base 32 hold 130 bits.
 		if len(token) < 26 {
-			t.Fatalf("token %q is too short for 128 bits", token)
+			t.Fatalf("NewToken() = %q, want at least 26 characters (128 bits)", token)
 		}
 		if seen[token] {
-			t.Fatalf("token %q was drawn twice", token)
+			t.Fatalf("NewToken() returned %q twice", token)
 		}
 		seen[token] = true
 	}
@@ -43,7 +43,7 @@ func TestZeroDecisionAborts(t *testing.T) {
 	t.Parallel()
 	var forgotten store.Decision
 	if forgotten != store.Abort {
-		t.Errorf("the zero decision is %d, want Abort", forgotten)
+		t.Errorf("zero Decision = %d, want Abort", forgotten)
 	}
 }
 

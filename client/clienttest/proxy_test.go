@@ -111,7 +111,8 @@ func TestFaults(t *testing.T) {
 			proxy := newProxy(t, server.URL, test.fault)
 			text, err := send(t, proxy, http.MethodPost)
 			if err != nil || !strings.HasPrefix(text, test.begin) || !strings.HasSuffix(text, test.end) || test.begin == "" && text != "" {
-				t.Errorf("%q %v", text, err)
+				t.Errorf("POST through the proxy = %q, %v; want a response that starts with %q and ends with %q",
+					text, err, test.begin, test.end)
 			}
 			for range test.requests {
 				if got := <-server.requests; got != want {
@@ -130,7 +131,7 @@ func TestResetConnection(t *testing.T) {
 	t.Parallel()
 	proxy := newProxy(t, newEchoServer(t).URL, clienttest.Fault{Kind: clienttest.ResetConnection})
 	if text, err := send(t, proxy, http.MethodPost); !errors.Is(err, syscall.ECONNRESET) || strings.HasSuffix(text, want) {
-		t.Errorf("%q %v", text, err)
+		t.Errorf("POST through the proxy = %q, %v; want an incomplete response and ECONNRESET", text, err)
 	}
 }
 
@@ -154,7 +155,7 @@ func TestDelayResponse(t *testing.T) {
 	}
 	delay.Delay = time.Hour
 	if text, err := send(t, newProxy(t, server.URL, delay), http.MethodPost); text != "" || err != nil {
-		t.Errorf("%q %v", text, err)
+		t.Errorf("POST through the proxy = %q, %v; want no response and no error", text, err)
 	}
 }
 
@@ -163,7 +164,7 @@ func TestTruncateResponseWithoutBody(t *testing.T) {
 	t.Parallel()
 	proxy := newProxy(t, newEchoServer(t).URL, clienttest.Fault{Kind: clienttest.TruncateResponse})
 	if text, err := send(t, proxy, http.MethodDelete); err != nil || text == "" || strings.HasSuffix(text, "\r\n\r\n") {
-		t.Errorf("%q %v", text, err)
+		t.Errorf("DELETE through the proxy = %q, %v; want a response truncated within its headers", text, err)
 	}
 }
 
@@ -186,7 +187,7 @@ func TestConnectionIsReused(t *testing.T) {
 		fmt.Fprintf(conn, "DELETE %s HTTP/1.1\r\nHost: h\r\n\r\n", path)
 		response, err := http.ReadResponse(in, nil)
 		if err != nil || response.StatusCode != 204 || response.Header.Get("X-Response") != "yes" {
-			t.Fatalf("%v %v", response, err)
+			t.Fatalf("DELETE through the proxy = %v, %v; want 204 with X-Response: yes", response, err)
 		}
 		_ = response.Body.Close()
 	}
@@ -218,7 +219,7 @@ func TestClose(t *testing.T) {
 	for range 2 {
 		wait.Go(func() {
 			if text, _ := send(t, proxy, http.MethodPost); text != "" {
-				t.Errorf("%q", text)
+				t.Errorf("POST through the proxy returned %q, want no response", text)
 			}
 		})
 	}

@@ -72,7 +72,7 @@ func TestCommits(t *testing.T) {
 					t.Fatalf("%v after %d commits and %d loads", got, len(keys), len(read))
 				}
 				if got.status == 200 && got != applied && got != c.loads[len(c.loads)-1] || got.status == 500 && !isStateUnknown(got) {
-					t.Errorf("got %v", got)
+					t.Errorf("commit returned %v, want a 200 with the table's metadata or a 500 with state unknown", got)
 				}
 				if len(slices.Compact(keys)) != 1 || (keys[0] != "") != (c.config == withKeys) {
 					t.Errorf("keys %q", keys)
@@ -158,7 +158,7 @@ func TestFailedDialIsNotApplied(t *testing.T) {
 	sendOn(t, engineSockets, "GET", url+"/v1/config", "")
 	server.Close()
 	if got, header := sendOn(t, engineSockets, "POST", url+tablePath, secondAppend); got.status != 503 || header.Get("Retry-After") == "" {
-		t.Errorf("got %v", got)
+		t.Errorf("commit returned %v, want 503 with Retry-After", got)
 	}
 }
 
@@ -220,7 +220,7 @@ func TestRepetitionOvertakesCommit(t *testing.T) {
 			url := startProxy(t, catalogURL)
 			proxyURL.Store(&url)
 			if got, _ := send(t, "POST", url+tablePath, secondAppend); got != applied {
-				t.Errorf("got %v", got)
+				t.Errorf("commit returned %v, want %v", got, applied)
 			}
 		}
 	})
@@ -231,7 +231,7 @@ func TestNoKeysIgnoresInvalidLifetime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		catalog := &scriptedCatalog{config: reply{200, `{"idempotency-key-lifetime":1800}`}, mutations: []reply{applied}}
 		if got, _ := send(t, "POST", startProxy(t, catalog.start(t), "--no-keys")+tablePath, secondAppend); got != applied {
-			t.Errorf("got %v", got)
+			t.Errorf("commit with --no-keys returned %v, want %v", got, applied)
 		}
 	})
 }

@@ -40,7 +40,7 @@ func TestIdleClose(t *testing.T) {
 			r, _ := http.NewRequestWithContext(t.Context(), q.method, proxy+"/v1"+q.path, strings.NewReader(q.body))
 			response, err := engine.RoundTrip(r)
 			if err != nil || response.StatusCode != http.StatusOK {
-				t.Fatalf("%v: %v, %v", q, response, err)
+				t.Fatalf("RoundTrip(%v) = %v, %v; want 200", q, response, err)
 			}
 			response.Body.Close()
 			if count := changes.Swap(0); q.method != http.MethodGet && count != 1 {

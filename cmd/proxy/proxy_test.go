@@ -27,10 +27,10 @@ func TestEngineStaysOnTheProxy(t *testing.T) {
 		}
 		const path = "/v1/main%7Cw/namespaces/a%1Fb%2Fc/tables?pageToken=a;b"
 		if _, header := send(t, "GET", url+path, ""); header.Get("Location") != "/v1/other" {
-			t.Errorf("got %v", header)
+			t.Errorf("GET %s returned headers %v, want Location: /v1/other", path, header)
 		}
 		if got, _ := send(t, "GET", url+path, ""); got.status != 502 || !strings.Contains(got.body, "--catalog") || strings.Contains(got.body, "s3cret") {
-			t.Errorf("got %v", got)
+			t.Errorf("GET %s returned %v, want a 502 that mentions --catalog and omits the secret", path, got)
 		}
 		if _, read := catalog.requests(); read[0] != "/api"+path {
 			t.Errorf("the catalog got %s", read[0])
@@ -115,7 +115,8 @@ func TestRefusedRequests(t *testing.T) {
 		} {
 			got, _ := send(t, "POST", url+tablePath, secondAppend, c.name, c.value)
 			if keys, _ := catalog.requests(); got.status != c.want.status || !strings.Contains(got.body, c.want.body) || keys != nil {
-				t.Errorf("%s: %v", c.name, got)
+				t.Errorf("commit with header %s returned %v and forwarded %d requests, want %v and none",
+					c.name, got, len(keys), c.want)
 			}
 		}
 	})
@@ -157,7 +158,7 @@ func BenchmarkLatency(b *testing.B) {
 				for i, url := range urls {
 					start := time.Now()
 					if got, _ := sendOn(b, engineSockets, "POST", url+tablePath, appendCommit(id, "10")); got.status != 200 {
-						b.Fatal(got)
+						b.Fatalf("commit returned %v, want 200", got)
 					}
 					times[i] = append(times[i], time.Since(start))
 				}

@@ -114,7 +114,8 @@ func TestIdentify(t *testing.T) {
 	} {
 		got := iceberg.Identify(c.id, c.method, c.template)
 		if got.ID != c.wantID || got.Path != c.wantPath || !reflect.DeepEqual(got.Rule, iceberg.ByID(c.wantID).Rule) {
-			t.Errorf("%s %s %s: got %+v", c.id, c.method, c.template, got)
+			t.Errorf("Identify(%q, %q, %q) = %+v, want ID %q with its rule and path %q",
+				c.id, c.method, c.template, got, c.wantID, c.wantPath)
 		}
 	}
 }
@@ -192,7 +193,7 @@ func TestPropertiesOfRules(t *testing.T) {
 	} {
 		for _, op := range generated.Operations {
 			if got := c.holds(iceberg.ByID(op.ID).Rule); got != slices.Contains(strings.Fields(c.want), op.ID) {
-				t.Errorf("%s, %s: got %v", name, op.ID, got)
+				t.Errorf("property %q of %s = %t, want %t", name, op.ID, got, !got)
 			}
 		}
 	}
@@ -220,7 +221,7 @@ func TestHabitsOfEngines(t *testing.T) {
 		engine := iceberg.EngineOf(http.Header{"User-Agent": {c.userAgent}, "X-Client-Version": {c.clientVersion}})
 		for name, has := range habits {
 			if got := has(engine); got != slices.Contains(strings.Fields(c.want), name) {
-				t.Errorf("%s, %s: got %v", c.userAgent, name, got)
+				t.Errorf("User-Agent %q: %s = %t, want %t", c.userAgent, name, got, !got)
 			}
 		}
 	}

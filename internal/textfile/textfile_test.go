@@ -18,7 +18,7 @@ func TestDecode(t *testing.T) {
 		"UTF-16 BE":          "\xfe\xff\x00a\x00\n\x00\xe9\x00\n",
 	} {
 		if got, err := textfile.Decode([]byte(content)); got != "a\né\n" || err != nil {
-			t.Errorf("%s: %q, %v", name, got, err)
+			t.Errorf("%s: Decode() = %q, %v; want %q", name, got, err, "a\né\n")
 		}
 	}
 	if _, err := textfile.Decode([]byte("a\nb\x00\n\x00")); err == nil || !strings.Contains(err.Error(), "line 2") {

@@ -102,7 +102,7 @@ func TestEntryCounter(t *testing.T) {
 			err = counter.Add([]byte{text[i]})
 		}
 		if (err == nil) != isValid {
-			t.Errorf("%s: %v", text, err)
+			t.Errorf("Add(%s) error = %v, want success: %t", text, err, isValid)
 		}
 	}
 }

@@ -61,7 +61,7 @@ func TestPlansAfterMetadata(t *testing.T) {
 			first := work.Reserve(r.Context(), megabyte/2)
 			<-time.After(time.Second)
 			if second := work.ReservePlan(r.Context(), megabyte); first != nil || second != nil {
-				t.Error(first, second)
+				t.Errorf("Reserve() = %v and ReservePlan() = %v, want both to succeed", first, second)
 			}
 			<-time.After(3 * time.Second)
 		}), 0)

@@ -90,12 +90,12 @@ func TestTenantLosesSessionAmongDuplicates(t *testing.T) {
 			w := nodes[i%2](key)
 			isUnknown := strings.Contains(w.Body.String(), "CommitStateUnknownException") // the search for the record has a time limit
 			if w.Code != http.StatusOK && w.Code != http.StatusServiceUnavailable && !isUnknown {
-				t.Errorf("%d %s", w.Code, w.Body)
+				t.Errorf("duplicate request returned %d %s, want 200, 503 or state unknown", w.Code, w.Body)
 			}
 		})
 		testkit.Wait(t, "a success", func() bool { return nodes[0](key).Code == http.StatusOK })
 		if all, own := countOf(t, admin, "things"), countOf(t, admin, "things WHERE author = '"+tenant+"'"); all != 1 || own != 1 {
-			t.Errorf("%d rows, %d of them by the tenant", all, own)
+			t.Errorf("found %d rows, %d of them written by the tenant; want 1 and 1", all, own)
 		}
 	})
 }
@@ -109,7 +109,7 @@ func TestRecordUsesNoFunctionOfTenant(t *testing.T) {
 			return err
 		})
 		if w, calls := post(newClaim().Key), countOf(t, admin, "things"); w.Code != http.StatusOK || calls > 0 {
-			t.Errorf("%d calls of the function; response %d %s", calls, w.Code, w.Body)
+			t.Errorf("the tenant's function was called %d times and POST returned %d %s; want no calls and 200", calls, w.Code, w.Body)
 		}
 	})
 }
@@ -135,7 +135,7 @@ func TestForUpdateLosesNoChange(t *testing.T) {
 			}
 		})
 		if got := balance(t, s, "a"); got != 20 {
-			t.Errorf("balance %d", got)
+			t.Errorf("balance = %d, want 20", got)
 		}
 	})
 }

@@ -35,10 +35,10 @@ func TestPoolStatementsAreNotPartOfTransaction(t *testing.T) {
 		pool := tx.NewSelect().DB() // what a model's hook gets
 		_, failure := tx.ExecContext(ctx, "SELECT 1/0")
 		if _, err := pool.NewRaw("SELECT 1").Exec(t.Context()); err != nil {
-			t.Errorf("query builder: %v", err)
+			t.Errorf("NewRaw().Exec() on the pool failed: %v", err)
 		}
 		if _, err := pool.ExecContext(t.Context(), "SELECT 1"); err != nil {
-			t.Errorf("ExecContext: %v", err)
+			t.Errorf("ExecContext() on the pool failed: %v", err)
 		}
 		return failure
 	})

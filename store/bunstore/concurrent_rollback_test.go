@@ -96,7 +96,7 @@ func TestRollbackAmongGoroutines(t *testing.T) {
 						return nil
 					})
 					if test.isRefused && !errors.Is(err, store.ErrRefused) || !test.isRefused && err != nil {
-						t.Errorf("error %v", err)
+						t.Errorf("transact(keyed=%t) = %v, want ErrRefused: %t", keyed, err, test.isRefused)
 					}
 					n.wantNotes(t, "")
 				}
@@ -141,7 +141,7 @@ func TestFailedRollbackAfterConcurrentReleasePreventsCommit(t *testing.T) {
 			})
 		})
 		if !errors.Is(err, store.ErrRefused) {
-			t.Errorf("error %v", err)
+			t.Errorf("the mutation returned %v, want ErrRefused", err)
 		}
 		n.wantNotes(t, "")
 	})

@@ -19,7 +19,7 @@ func deferDeposit(ctx context.Context, t *testing.T, old int) {
 	if !sqltx.From(ctx).Defer(sqlpool.Change{ErrNoRow: sqltx.ErrStale, Statement: sqlpool.Statement{
 		Text: "UPDATE account SET balance = balance + 1 WHERE name = 'a' AND balance = ?old", Args: sqlpool.Args{"old": int64(old)},
 	}}) {
-		t.Error("the change was not deferred")
+		t.Error("Defer() = false, want true")
 	}
 }
 
@@ -44,11 +44,12 @@ func TestDeferredChanges(t *testing.T) {
 				})
 				rec, _ := s.Load(t.Context(), claim.Key)
 				if losesKey && !errors.Is(err, store.ErrLeaseLost) || !losesKey && (err != nil || rec == nil || !rec.Final()) {
-					t.Errorf("loses its key: %t: record %+v, error %v", losesKey, rec, err)
+					t.Errorf("key lost: %t: got record %+v, error %v; want ErrLeaseLost if the key was lost, else a final record",
+						losesKey, rec, err)
 				}
 			})
 			if n := balance(t, first, "a"); n != 8 {
-				t.Errorf("%d deposits, want 8", n)
+				t.Errorf("balance = %d, want 8", n)
 			}
 		})
 	}
@@ -86,7 +87,7 @@ func TestLateStatementDoesNotCommit(t *testing.T) {
 		return emptyMutation(ctx)
 	})
 	if n := balance(t, s, "a"); err != nil || runs != 2 || n != 0 {
-		t.Errorf("%d deposits after %d runs, error %v", n, runs, err)
+		t.Errorf("got %d deposits after %d runs, error %v; want 0 deposits after 2 runs and no error", n, runs, err)
 	}
 }
 
@@ -105,6 +106,6 @@ func TestRollbackAtStart(t *testing.T) {
 		},
 	})
 	if result != sqltx.RolledBack || !errors.Is(err, sqltx.ErrUnavailable) {
-		t.Errorf("result %v, error %v", result, err)
+		t.Errorf("Run() = %v, %v; want RolledBack, ErrUnavailable", result, err)
 	}
 }

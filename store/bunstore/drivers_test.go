@@ -99,7 +99,7 @@ func TestDrivers(t *testing.T) {
 			t.Parallel()
 			s := d.open(t, d.newDSN(t))
 			if err := s.CheckMigrations(t.Context()); !errors.Is(err, sqlstore.ErrNotMigrated) {
-				t.Errorf("CheckMigrations: %v", err)
+				t.Errorf("CheckMigrations() = %v, want ErrNotMigrated", err)
 			}
 			mustMigrate(t, s)
 			runStatements(t, s)
@@ -169,7 +169,8 @@ func checkFailedStatements(t *testing.T, s *sqlstore.Store) {
 			return err
 		})
 		if (err == nil) != test.repeated || errors.Is(err, store.ErrUnknownOutcome) || undone != 1 {
-			t.Errorf("%s: error %v, %d rollbacks", name, err, undone)
+			t.Errorf("%s: got error %v after %d rollbacks; want 1 rollback, a known outcome and success: %t",
+				name, err, undone, test.repeated)
 		}
 	}
 }

@@ -77,10 +77,11 @@ func TestIgnoredErrorsOnSQLite(t *testing.T) {
 				case name != "harmless" && errors.Is(err, store.ErrUnknownOutcome) && teamPool && !throughBun:
 				case name != "harmless" && err != nil && !errors.Is(err, store.ErrUnknownOutcome) && deposits == 0:
 				default:
-					t.Errorf("%d deposits, error %v", deposits, err)
+					t.Errorf("transact() = %v with %d deposits; want success with 2 deposits, or a definite failure with none",
+						err, deposits)
 				}
 				if err := transact(t.Context(), s, keyed, ignoring("SELECT 1", throughBun)); err != nil {
-					t.Errorf("the next request: %v", err)
+					t.Errorf("the next request failed: %v", err)
 				}
 			})
 		}
@@ -94,7 +95,7 @@ func TestIgnoredRollbackOnMySQL(t *testing.T) {
 	createAccounts(t, s)
 	for _, keyed := range []bool{true, false} {
 		if err := transact(t.Context(), s, keyed, ignoring("ROLLBACK", false)); !errors.Is(err, store.ErrUnknownOutcome) {
-			t.Errorf("keyed: %t: %v", keyed, err)
+			t.Errorf("transact(keyed=%t) = %v, want ErrUnknownOutcome", keyed, err)
 		}
 	}
 }
@@ -121,7 +122,7 @@ func TestTemporaryFailuresAreBusy(t *testing.T) {
 					return err
 				})
 				if !errors.Is(err, store.ErrBusy) {
-					t.Errorf("%s: keyed: %t: %v", statement, keyed, err)
+					t.Errorf("%s: transact(keyed=%t) = %v, want ErrBusy", statement, keyed, err)
 				}
 			}
 		}
@@ -154,11 +155,12 @@ func TestShortTransactions(t *testing.T) {
 			defer holder.Rollback()
 			mustExec(t, holder, "UPDATE account SET balance = 100 WHERE name = 'b'")
 			if err := try("b"); err == nil || !strings.Contains(strings.ToLower(err.Error()), "lock") {
-				t.Errorf("the wait for the lock: %v", err)
+				t.Errorf("waiting for the locked row returned %v, want a lock timeout", err)
 			}
 			testkit.Wait(t, "the end of the lock", func() bool { return try("a") == nil })
 			if err := paused.Commit(); err == nil || balance(t, s, "a") != 1 {
-				t.Errorf("the paused transaction: %v, balance %d", err, balance(t, s, "a"))
+				t.Errorf("Commit() of the paused transaction = %v with balance %d, want an error and balance 1",
+					err, balance(t, s, "a"))
 			}
 		})
 	}

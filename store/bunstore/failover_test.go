@@ -40,7 +40,7 @@ func TestFailover(t *testing.T) {
 	primary.Kill(t)
 	testkit.Wait(t, "the end of the connection to the primary", func() bool { return db.PingContext(t.Context()) != nil })
 	if err := db.PingContext(t.Context()); err == nil {
-		t.Error("a connection to the standby")
+		t.Error("PingContext() connected to the standby, want an error")
 	}
 	standby.Promote(t)
 	if _, err := db.ExecContext(t.Context(), "INSERT INTO t VALUES (1)"); err != nil {
@@ -89,13 +89,13 @@ func TestLaggingStandby(t *testing.T) {
 			}
 			err := <-result
 			if confirmed := err == nil; confirmed != test.confirmed {
-				t.Errorf("the commit got %v", err)
+				t.Errorf("commit returned %v, want confirmed: %t", err, test.confirmed)
 			}
 			primary.Kill(t)
 			standby.Start(t)
 			standby.Promote(t)
 			if n, err := db.NewSelect().Table("t").Count(t.Context()); n != 0 || err != nil {
-				t.Errorf("%d commits after the failover, %v", n, err)
+				t.Errorf("Count() after the failover = %d, %v; want 0", n, err)
 			}
 		})
 	}
@@ -126,7 +126,7 @@ func TestNoSuccessBeforeStandbyHasIt(t *testing.T) {
 	}()
 	awaitCommit("pg_cancel_backend(pid)")
 	if err := <-result; !errors.Is(err, store.ErrUnknownOutcome) {
-		t.Errorf("a cancelled wait: %v", err)
+		t.Errorf("RunInTransaction() with a canceled replication wait = %v, want ErrUnknownOutcome", err)
 	}
 	go func() {
 		_, err := s.Transact(t.Context(), claim, depositMutation)
@@ -136,7 +136,7 @@ func TestNoSuccessBeforeStandbyHasIt(t *testing.T) {
 	primary.Stop(t)
 	primary.Start(t)
 	if n := balance(t, s, "a"); n != 1 {
-		t.Fatalf("the primary shows %d deposits", n)
+		t.Fatalf("balance on the primary = %d, want 1", n)
 	}
 	reads := []func() (*store.Record, error){
 		func() (*store.Record, error) { return s.Load(t.Context(), claim.Key) },
@@ -150,22 +150,22 @@ func TestNoSuccessBeforeStandbyHasIt(t *testing.T) {
 		concurrently(len(reads)+1, func(i int) {
 			if i == len(reads) {
 				if err := withPgx.AwaitDurable(t.Context()); (err == nil) != durable {
-					t.Errorf("durable: %t: AwaitDurable: %v", durable, err)
+					t.Errorf("AwaitDurable() = %v, want success: %t", err, durable)
 				}
 			} else if rec, err := reads[i](); rec == nil || rec.Final() != durable || rec.LeaseExpired {
-				t.Errorf("durable: %t: read %d: %+v, %v", durable, i, rec, err)
+				t.Errorf("read %d = %+v, %v; want an unexpired record with Final() = %t", i, rec, err, durable)
 			}
 		})
 	}
 	check(false)
 	if err := <-result; !errors.Is(err, store.ErrUnknownOutcome) {
-		t.Errorf("the first attempt: %v", err)
+		t.Errorf("the first attempt returned %v, want ErrUnknownOutcome", err)
 	}
 	standby.Start(t)
 	withLongTimeouts(s)
 	withLongTimeouts(withPgx)
 	if err := s.AwaitDurable(t.Context()); err != nil {
-		t.Fatalf("AwaitDurable with the standby: %v", err)
+		t.Fatalf("AwaitDurable() failed with the standby running: %v", err)
 	}
 	check(true)
 }

@@ -91,7 +91,7 @@ func (n notebook) isConcealed(err error) bool {
 func (n notebook) wantPermanent(t *testing.T, err error) {
 	t.Helper()
 	if !errors.Is(err, store.ErrRefused) || errors.Is(err, store.ErrBusy) || !n.isDuplicate(err) {
-		t.Errorf("want a permanent error with the duplicate key: %v", err)
+		t.Errorf("got error %v, want ErrRefused wrapping the duplicate key error", err)
 	}
 }
 
@@ -119,15 +119,15 @@ func TestIgnoredDuplicate(t *testing.T) {
 					switch {
 					case !n.isPostgres(): // the duplicate ends only its statement
 						if err != nil || later != nil {
-							t.Errorf("errors %v and %v", later, err)
+							t.Errorf("the next statement returned %v and the mutation %v, want both to succeed", later, err)
 						}
 						n.wantNotes(t, "a")
 					case n.kind == "pgdriver" && library == "DB QueryRow": // on the application's own pool, only sql.Row sees this error
 						if !strings.Contains(fmt.Sprint(err), "transaction is aborted") {
-							t.Errorf("error %v", err)
+							t.Errorf(`the mutation returned %v, want "transaction is aborted"`, err)
 						}
 					case continues && !n.isConcealed(later):
-						t.Errorf("the next statement fails with %v", later)
+						t.Errorf("the next statement returned %v, want an error that conceals the duplicate key", later)
 					default:
 						n.wantPermanent(t, err)
 					}
@@ -165,14 +165,14 @@ func TestConstraintThatEndsTransactionIsPermanent(t *testing.T) {
 				err := n.RunInTransaction(t.Context(), func(ctx context.Context) error {
 					run(ctx, "INSERT OR ROLLBACK INTO notes VALUES ('a'), ('a')")
 					if later := run(ctx, "INSERT INTO notes VALUES ('b')"); !n.isConcealed(later) {
-						t.Errorf("the next statement fails with %v", later)
+						t.Errorf("the next statement returned %v, want an error that conceals the duplicate key", later)
 					}
 					return result
 				})
 				if result == nil {
 					n.wantPermanent(t, err)
 				} else if !errors.Is(err, errExists) || errors.Is(err, store.ErrBusy) {
-					t.Errorf("error %v", err)
+					t.Errorf("the mutation returned %v, want errExists without ErrBusy", err)
 				}
 				n.wantNotes(t, "")
 			}
@@ -202,7 +202,7 @@ func TestUndoneSavepointHasFirstError(t *testing.T) {
 				return second.Commit()
 			})
 			if !n.isDuplicate(err) || !errors.Is(err, sql.ErrTxDone) {
-				t.Errorf("%s: %v", library, err)
+				t.Errorf("%s: got error %v, want sql.ErrTxDone wrapping the duplicate key error", library, err)
 			}
 			n.wantNotes(t, "")
 		}
@@ -248,12 +248,12 @@ func TestWrappedDuplicateCausesNoFalseSuccess(t *testing.T) {
 						err = second.Commit()
 					}
 					if !n.isDuplicate(err) {
-						t.Errorf("%s: the second transaction ends with %v", library, err)
+						t.Errorf("%s: the second transaction returned %v, want the duplicate key error", library, err)
 					}
 					return nil
 				})
 				if err == nil {
-					t.Errorf("%s, begins early: %t: the mutation has succeeded without its row", library, beginsEarly)
+					t.Errorf("%s, begins early: %t: the mutation succeeded without its row, want an error", library, beginsEarly)
 				}
 			}
 		}
@@ -276,7 +276,7 @@ func TestRefusalAfterLostConnectionIsNotStored(t *testing.T) {
 				return store.Outcome{Status: http.StatusNotFound, Kind: store.KindBody}, store.Reject, nil
 			})
 			if !errors.Is(err, store.ErrBusy) {
-				t.Errorf("%s: error %v", library, err)
+				t.Errorf("%s: Transact() error = %v, want ErrBusy", library, err)
 			}
 		}
 	})
@@ -318,7 +318,7 @@ func TestDuplicateAmongGoroutines(t *testing.T) {
 					return errExists
 				})
 				if !errors.Is(err, errExists) || errors.Is(err, store.ErrBusy) {
-					t.Errorf("%s, round %d: %v", library, round, err)
+					t.Errorf("%s, round %d: the mutation returned %v, want errExists without ErrBusy", library, round, err)
 				}
 			}
 		}
@@ -350,10 +350,10 @@ func TestIgnoredDeadlineIsTemporary(t *testing.T) {
 					continue
 				}
 				if continues && !isDeadline(later) {
-					t.Errorf("%s: the next statement fails with %v", library, later)
+					t.Errorf("%s: the next statement returned %v, want the deadline error", library, later)
 				}
 				if !errors.Is(err, store.ErrBusy) || !isDeadline(err) {
-					t.Errorf("%s: error %v", library, err)
+					t.Errorf("%s: the mutation returned %v, want ErrBusy wrapping the deadline error", library, err)
 				}
 				n.wantNotes(t, "")
 			}
@@ -405,7 +405,7 @@ func TestFirstErrorDecidesClass(t *testing.T) {
 					return nil
 				})
 				if !errors.Is(err, want) || err != nil && !strings.Contains(err.Error(), code) {
-					t.Errorf("%s, %s: error %v, want %v", library, code, err, want)
+					t.Errorf("%s, SQLSTATE %s: the mutation returned %v, want %v with that code", library, code, err, want)
 				}
 				n.wantNotes(t, map[string]string{deadlock: "a"}[code])
 			}
@@ -433,7 +433,8 @@ func TestOwnRetryLoopEnds(t *testing.T) {
 				})
 				isConflict := code == "40001"
 				if isConflict != (err == nil) || isConflict && tries != 3 {
-					t.Errorf("%s, %s: %d tries, error %v", library, code, tries, err)
+					t.Errorf("%s, SQLSTATE %s: got %d tries, error %v; want success after 3 tries for 40001, else an error",
+						library, code, tries, err)
 				}
 			}
 		}
@@ -466,7 +467,7 @@ func TestConcealedDuplicateIsLogged(t *testing.T) {
 				return run(ctx, "INSERT INTO notes VALUES ('b')")
 			})
 			if !n.isConcealed(err) || errors.Is(err, store.ErrBusy) {
-				t.Errorf("%s: %v", library, err)
+				t.Errorf("%s: RunInTransaction() = %v, want an error that conceals the duplicate key, without ErrBusy", library, err)
 			}
 			n.wantLog(t, "duplicate key", "ON CONFLICT")
 		}
@@ -505,7 +506,7 @@ func TestOwnErrorOutranksOnlyUnavailableLock(t *testing.T) {
 					return cmp.Or(test.own, run(ctx, "SELECT 1"))
 				})
 				if err == nil || errors.Is(err, store.ErrBusy) != test.isBusy {
-					t.Errorf("%s, %+v: %v", library, test, err)
+					t.Errorf("%s, %+v: RunInTransaction() = %v, want an error with ErrBusy: %t", library, test, err, test.isBusy)
 				}
 			}
 		}

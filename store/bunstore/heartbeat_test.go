@@ -75,7 +75,7 @@ func TestExhaustedPool(t *testing.T) {
 						return emptyMutation(ctx)
 					})
 					if rec != nil || err != nil {
-						t.Errorf("Transact: record %v, error %v", rec, err)
+						t.Errorf("Transact() = %v, %v; want nil, nil", rec, err)
 					}
 				})
 			}
@@ -89,7 +89,7 @@ func TestExhaustedPool(t *testing.T) {
 			mustExec(t, other.Base(), "UPDATE iceberg_idempotency_key_meta SET created_at = 0")
 			for _, claim := range claims {
 				if rec, err := other.Transact(t.Context(), newAttempt(claim), emptyMutation); err != nil || rec == nil || rec.LeaseExpired {
-					t.Errorf("the duplicate: record %+v, error %v, want a held reservation", rec, err)
+					t.Errorf("duplicate Transact() = %+v, %v; want a held reservation", rec, err)
 				}
 			}
 			if d.connect == nil {
@@ -172,7 +172,7 @@ func TestRenewalOnExhaustedPool(t *testing.T) {
 		err := s.Renew(ctx, claim.Key, claim.Token, claim.Lease)
 		release()
 		if err := errors.Join(errDuplicate, err, end(claim)); err != nil {
-			t.Fatalf("end %d: %v", i, err)
+			t.Fatalf("ending attempt %d failed: %v", i, err)
 		}
 		testkit.Wait(t, "the lent connection", func() bool { return db.Stats().InUse == 0 })
 	}

@@ -167,7 +167,7 @@ func (d database) stall(tb testing.TB, s *sqlstore.Store, dsn string) (resume fu
 func mustExec(tb testing.TB, conn bun.IConn, statement string, args ...any) {
 	tb.Helper()
 	if _, err := conn.ExecContext(context.Background(), statement, args...); err != nil {
-		tb.Fatalf("%s: %v", statement, err)
+		tb.Fatalf("ExecContext(%q) failed: %v", statement, err)
 	}
 }
 
@@ -251,7 +251,7 @@ func mustReserve(tb testing.TB, s store.Store, claim store.Claim) {
 	tb.Helper()
 	got, err := s.Reserve(context.Background(), claim)
 	if err != nil || !got.Acquired {
-		tb.Fatalf("Reserve: %+v, error %v", got, err)
+		tb.Fatalf("Reserve() = %+v, %v; want the key acquired", got, err)
 	}
 }
 

@@ -108,7 +108,7 @@ func TestHookOfNestedStatementDoesNotWaitForTurn(t *testing.T) {
 			return err
 		})
 		if waited := time.Since(start); err != nil || waited > 0 {
-			t.Errorf("error %v after %s on the fake clock", err, waited)
+			t.Errorf("RunInTransaction() = %v after %s on the fake clock, want success without waiting", err, waited)
 		}
 	})
 }

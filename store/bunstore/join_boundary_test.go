@@ -41,11 +41,11 @@ func (l logged) wantLog(t *testing.T, words ...string) {
 	t.Helper()
 	log := l.log.String()
 	if strings.Count(log, "\n") != min(len(words), 1) {
-		t.Errorf("want %q in the log, which has %q", words, log)
+		t.Errorf("log = %q, want one line containing %q (or none if that is empty)", log, words)
 	}
 	for _, word := range words {
 		if !strings.Contains(log, word) {
-			t.Errorf("the log lacks %q: %q", word, log)
+			t.Errorf("log = %q, want it to contain %q", log, word)
 		}
 	}
 }
@@ -75,7 +75,7 @@ func TestStatementAfterCommitRunsOnPool(t *testing.T) {
 					return addNote(ctx, n.joined, "a")
 				})
 				if err := errors.Join(err, late(ended)); err != nil {
-					t.Errorf("%s: %v", way, err)
+					t.Errorf("%s: the mutation or the statement after its commit failed: %v", way, err)
 				}
 				n.wantNotes(t, "ab")
 			}
@@ -127,7 +127,7 @@ func TestHookOfCommitDoesNotWaitForItself(t *testing.T) {
 		defer s.Close()
 		err := s.RunInTransaction(t.Context(), func(ctx context.Context) error { return addNote(ctx, n.joined, "a") })
 		if err != nil || calls != 1 {
-			t.Errorf("%d calls, error %v", calls, err)
+			t.Errorf("got %d hook calls, error %v; want 1 call and no error", calls, err)
 		}
 	})
 }
@@ -143,7 +143,7 @@ func TestLateStatementThatFailsIsLogged(t *testing.T) {
 				return errors.Join(addNote(ctx, n.joined, "a"), errors.New("planned failure"))
 			})
 			if err := errors.Join(wantTxDone(run(ended, insert)), wantTxDone(run(ended, insert))); err != nil {
-				t.Errorf("%s: %v", library, err)
+				t.Errorf("%s: late statements did not return sql.ErrTxDone: %v", library, err)
 			}
 			n.wantNotes(t, "")
 			n.wantLog(t, "ERROR", "context", "goroutines")
@@ -209,7 +209,7 @@ func TestLimitOnJoinStaysForOtherStatements(t *testing.T) {
 		short, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 		defer cancel()
 		if err := n.joined.PingContext(short); !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("a statement beyond the limit returns %v", err)
+			t.Errorf("PingContext() over the connection limit = %v, want DeadlineExceeded", err)
 		}
 		if err := errors.Join(holder.Commit(), n.joined.Ping()); err != nil {
 			t.Error(err)
@@ -221,7 +221,7 @@ func TestLimitOnJoinStaysForOtherStatements(t *testing.T) {
 			t.Fatal(err)
 		}
 		if err := errors.Join(n.joined.Ping(), holder.Commit()); err != nil {
-			t.Errorf("without the limit: %v", err)
+			t.Errorf("Ping() or Commit() failed after removing the limit: %v", err)
 		}
 	})
 }
@@ -275,7 +275,7 @@ func TestSessionLockIsLoggedAndEndsWithMutation(t *testing.T) {
 				ctx, cancel := context.WithCancel(t.Context())
 				err := n.RunInTransaction(ctx, func(ctx context.Context) error {
 					if err := run(ctx, locks[i%len(locks)]); err != nil {
-						t.Errorf("%s: %v", library, err)
+						t.Errorf("%s: taking the lock failed: %v", library, err)
 					}
 					if ending == "deadline" {
 						cancel()
@@ -284,7 +284,7 @@ func TestSessionLockIsLoggedAndEndsWithMutation(t *testing.T) {
 				})
 				cancel()
 				if (err == nil) != (ending == "commit") {
-					t.Errorf("%s, %s: error %v", library, ending, err)
+					t.Errorf("%s, ending with %s: the mutation returned %v, want success only for a commit", library, ending, err)
 				}
 				testkit.Wait(t, "the end of the lock after "+ending+" on "+library, func() bool {
 					var free bool

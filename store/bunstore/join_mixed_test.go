@@ -23,7 +23,7 @@ func TestTransactionWithoutContextIsRefused(t *testing.T) {
 			return errors.Join(addNote(ctx, tx, "a"), tx.Commit(), errors.New("planned failure"))
 		})
 		if !strings.Contains(fmt.Sprint(err), "BeginTx") {
-			t.Errorf("the error does not name the remedy: %v", err)
+			t.Errorf("got error %v, want one that mentions BeginTx", err)
 		}
 		n.wantNotes(t, "")
 	})
@@ -42,7 +42,7 @@ func TestRollbackLosesNoStatementOfAnotherLibrary(t *testing.T) {
 				return run(ctx, insert)
 			})
 			if !errors.Is(err, store.ErrRefused) {
-				t.Errorf("%s: a rollback has undone the statement: error %v", library, err)
+				t.Errorf("%s: the mutation returned %v, want ErrRefused because a rollback undid its statement", library, err)
 			}
 			n.wantNotes(t, "")
 
@@ -70,7 +70,7 @@ func TestOverlappingBunTransactionsCommitNoUndoneChange(t *testing.T) {
 			return errors.Join(addNote(ctx, second, "x"), first.Commit())
 		})
 		if err == nil {
-			t.Error("the mutation has succeeded")
+			t.Error("the mutation succeeded, want an error because its change was undone")
 		}
 		n.wantNotes(t, "")
 	})

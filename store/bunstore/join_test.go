@@ -56,7 +56,7 @@ func (n notebook) wantNotes(t *testing.T, want string) {
 	var notes []string
 	err := n.Base().NewRaw("SELECT note FROM notes ORDER BY note").Scan(t.Context(), &notes)
 	if err != nil || strings.Join(notes, "") != want {
-		t.Errorf("notes %q, error %v, want %q", notes, err, want)
+		t.Errorf("notes = %q, %v; want %q", notes, err, want)
 	}
 	mustExec(t, n.Base(), "DELETE FROM notes")
 }
@@ -70,12 +70,12 @@ func (n notebook) checkJoins(t *testing.T, want string, change func(context.Cont
 			return successOutcome(), decision, change(ctx)
 		})
 		if err != nil {
-			t.Errorf("with a key: %v", err)
+			t.Errorf("Transact() failed: %v", err)
 		}
 		n.wantNotes(t, notes)
 	}
 	if err := n.RunInTransaction(t.Context(), change); err != nil {
-		t.Errorf("without a key: %v", err)
+		t.Errorf("RunInTransaction() failed: %v", err)
 	}
 	n.wantNotes(t, want)
 }
@@ -146,7 +146,7 @@ func TestOwnTransactionJoins(t *testing.T) {
 				t.Run(library+"/"+name, func(t *testing.T) {
 					n.checkJoins(t, ending.want, change)
 					if err := change(t.Context()); err != nil {
-						t.Errorf("outside of a mutation: %v", err)
+						t.Errorf("the change failed outside a mutation: %v", err)
 					}
 					n.wantNotes(t, ending.want)
 				})
@@ -223,7 +223,7 @@ func TestJoinedHabits(t *testing.T) {
 			return addNote(ctx, n.joined, "a")
 		})
 		if !errors.Is(err, store.ErrRefused) {
-			t.Errorf("a rollback has undone another statement: error %v", err)
+			t.Errorf("RunInTransaction() = %v, want ErrRefused because a rollback undid another statement", err)
 		}
 		if err := wantTxDone(addNote(ended, n.joined, "late")); err != nil {
 			t.Error(err)
@@ -279,7 +279,7 @@ func TestJoinedSessionAndResultSets(t *testing.T) {
 		defer conn.Close()
 		conn.ExecContext(ctx, "SET application_name = a")
 		if used := s.Base().Stats().InUse; used != 1 {
-			t.Errorf("a sql.Conn has %d real connections", used)
+			t.Errorf("a sql.Conn uses %d underlying connections, want 1", used)
 		}
 		rows, err := conn.QueryContext(ctx, "SHOW application_name; SELECT 'b'")
 		if err != nil {
@@ -294,7 +294,7 @@ func TestJoinedSessionAndResultSets(t *testing.T) {
 			}
 		}
 		if all != "ab" {
-			t.Errorf("read %q", all)
+			t.Errorf(`the result sets contained %q, want "ab"`, all)
 		}
 		return rows.Err()
 	}
@@ -304,6 +304,6 @@ func TestJoinedSessionAndResultSets(t *testing.T) {
 
 	wrong, _ := bunstore.New(bun.NewDB(joined, s.Base().Dialect()), bunstore.Options{})
 	if err := wrong.RunInTransaction(t.Context(), read); !strings.Contains(fmt.Sprint(err), "result of Join") {
-		t.Errorf("a store on the joined pool: %v", err)
+		t.Errorf("RunInTransaction() with a store on the joined pool = %v, want an error about the result of Join", err)
 	}
 }

@@ -48,7 +48,7 @@ func TestColdDistantPoolLendsConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := openWithLatency(t, dsn, new(300*time.Millisecond))
 		if !lendsConnection(t, s) {
-			t.Error("the pool counts as small")
+			t.Error("lendsConnection() = false, want true: the pool was treated as small")
 		}
 	})
 }
@@ -60,12 +60,12 @@ func TestSlowStartDoesNotMakePoolSmall(t *testing.T) {
 		login := 600 * time.Millisecond
 		s := openWithLatency(t, dsn, &login)
 		if lendsConnection(t, s) {
-			t.Error("the pool has lent a connection before its size was known")
+			t.Error("lendsConnection() = true before the pool's size was known, want false")
 		}
 		login = 150 * time.Millisecond
 		wait.For(t.Context(), 2*time.Second)
 		if !lendsConnection(t, s) {
-			t.Error("the pool still counts as small")
+			t.Error("lendsConnection() = false, want true: the pool is still treated as small")
 		}
 	})
 }

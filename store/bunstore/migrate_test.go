@@ -41,16 +41,16 @@ func TestCheckMigrations(t *testing.T) {
 	onEach(t, func(t *testing.T, d database) {
 		s := open(t, d.newDSN(t))
 		if err := s.CheckMigrations(t.Context()); !errors.Is(err, sqlstore.ErrNotMigrated) {
-			t.Errorf("an empty database: %v", err)
+			t.Errorf("CheckMigrations() on an empty database = %v, want ErrNotMigrated", err)
 		}
 		if _, err := s.Reserve(t.Context(), newClaim()); !errors.Is(err, sqlstore.ErrNotMigrated) {
-			t.Errorf("Reserve in an empty database: %v", err)
+			t.Errorf("Reserve() on an empty database: got error %v, want ErrNotMigrated", err)
 		}
 		mustMigrate(t, s)
 		mustExec(t, s.Base(), "DELETE FROM iceberg_idempotency_migrations")
 		err := s.CheckMigrations(t.Context())
 		if !errors.Is(err, sqlstore.ErrNotMigrated) || !strings.Contains(err.Error(), "0001_records") {
-			t.Errorf("a database without the first migration: %v", err)
+			t.Errorf("CheckMigrations() without the first migration = %v, want ErrNotMigrated naming 0001_records", err)
 		}
 	})
 }
@@ -74,11 +74,11 @@ func TestPrintMigrations(t *testing.T) {
 		}
 		mustMigrate(t, s)
 		if got, err := s.Reserve(t.Context(), newClaim()); err != nil || !got.Acquired {
-			t.Errorf("Reserve: %+v, %v", got, err)
+			t.Errorf("Reserve() = %+v, %v; want the key acquired", got, err)
 		}
 	})
 	if err := sqlstore.PrintMigrations(&strings.Builder{}, "oracle"); err == nil {
-		t.Error("PrintMigrations accepts an unknown database")
+		t.Error(`PrintMigrations("oracle") succeeded, want an error`)
 	}
 }
 
@@ -100,7 +100,7 @@ func TestMigrationsOfApplication(t *testing.T) {
 		}
 		mustMigrate(t, s)
 		if group, err := m.Migrate(t.Context()); err != nil || group.IsZero() {
-			t.Fatalf("the application's migration: %v, %v", group, err)
+			t.Fatalf("the application's Migrate() = %v, %v; want its migration applied", group, err)
 		}
 		if err := s.CheckMigrations(t.Context()); err != nil {
 			t.Error(err)
@@ -115,7 +115,7 @@ func TestMigrateWithOneConnection(t *testing.T) {
 			t.Fatal(err)
 		}
 		if n := db.Stats().MaxOpenConnections; n != 1 {
-			t.Errorf("the pool has %d connections afterwards", n)
+			t.Errorf("MaxOpenConnections after migrating = %d, want 1", n)
 		}
 	})
 }
@@ -137,7 +137,7 @@ func TestMigrateWaits(t *testing.T) {
 		err = s.Migrate(ctx)
 		cancel()
 		if !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("%s: %v", d.name, err)
+			t.Errorf("%s: Migrate() = %v, want DeadlineExceeded", d.name, err)
 		}
 		if err := tx.Rollback(); err != nil {
 			t.Fatal(err)
@@ -186,7 +186,7 @@ func TestRestrictedUser(t *testing.T) {
 	testkit.Wait(t, "a full pool", func() bool { return db.Stats().InUse == 1 })
 	defer time.AfterFunc(100*time.Millisecond, release).Stop()
 	if err := s.Renew(t.Context(), leased.Key, leased.Token, leased.Lease); err != nil {
-		t.Errorf("with a full pool: %v", err)
+		t.Errorf("Renew() failed with the pool exhausted: %v", err)
 	}
 }
 
@@ -199,7 +199,7 @@ func TestMigrateInFirstSchema(t *testing.T) {
 	mustMigrate(t, second)
 	mustReserve(t, second, newClaim())
 	if n := rowsOfStore(t, first); n != 0 {
-		t.Errorf("the first catalog has %d records of the second", n)
+		t.Errorf("the first catalog contains %d of the second's records, want 0", n)
 	}
 }
 
@@ -214,7 +214,7 @@ func TestReadinessChecksShareWrites(t *testing.T) {
 		}
 	})
 	if n, elapsed := probeWrites.Load()-before, time.Since(start); n == 0 || time.Duration(n-1)*100*time.Millisecond > elapsed {
-		t.Errorf("%d writes in %v", n, elapsed)
+		t.Errorf("CheckMigrations() made %d probe writes in %v, want at least one and at most one per 100ms", n, elapsed)
 	}
 }
 
@@ -238,7 +238,8 @@ func TestReadinessCheckCommitsNothing(t *testing.T) {
 	err := errors.Join(s.CheckMigrations(t.Context()), s.Base().QueryRow("PRAGMA wal_checkpoint").Scan(new(int), &committedPages, new(int)))
 	wal, errStat := os.ReadFile(file + "-wal")
 	if err := errors.Join(err, errStat); err != nil || committedPages != 0 || len(wal) < 16<<10 {
-		t.Errorf("%d committed pages, %d bytes in the log, error %v", committedPages, len(wal), err)
+		t.Errorf("CheckMigrations() left %d committed pages and a %d-byte WAL, error %v; want 0 pages and at least 16 KiB",
+			committedPages, len(wal), err)
 	}
 }
 
@@ -248,11 +249,11 @@ func TestFullSQLiteIsNotReady(t *testing.T) {
 	mustMigrate(t, s)
 	mustExec(t, s.Base(), "CREATE TABLE filler AS SELECT zeroblob(200000)")
 	if err := s.CheckMigrations(t.Context()); err == nil || !strings.Contains(err.Error(), "full") {
-		t.Errorf("full: %v", err)
+		t.Errorf(`CheckMigrations() on a full database = %v, want an error containing "full"`, err)
 	}
 	mustExec(t, s.Base(), "DROP TABLE filler")
 	if err := s.CheckMigrations(t.Context()); err != nil {
-		t.Errorf("with free pages: %v", err)
+		t.Errorf("CheckMigrations() failed after freeing pages: %v", err)
 	}
 }
 
@@ -265,6 +266,6 @@ func TestReadOnlyInnoDBIsNotReady(t *testing.T) {
 	server.Start(t, "--innodb-read-only")
 	defer server.Kill(t) // it could not drop the database
 	if err := s.CheckMigrations(t.Context()); !errors.Is(err, sqldialect.ErrReadOnly) {
-		t.Errorf("CheckMigrations: %v", err)
+		t.Errorf("CheckMigrations() = %v, want ErrReadOnly", err)
 	}
 }

@@ -127,7 +127,7 @@ func TestBufferedRowsKeepColumnsAndError(t *testing.T) {
 			got = append(got, value)
 		}
 		if !slices.Equal(got, []string{"quotient", "1", "2"}) || !strings.Contains(fmt.Sprint(rows.Err()), "division by zero") {
-			t.Errorf("read %q, error %v", got, rows.Err())
+			t.Errorf("read %q with error %v, want [quotient 1 2] and a division by zero", got, rows.Err())
 		}
 	})
 }

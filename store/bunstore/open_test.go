@@ -49,11 +49,11 @@ func TestOpenErrorsHideThePassword(t *testing.T) {
 		cancel()
 		if err == nil {
 			db.Close()
-			t.Errorf("%s: opened", name)
+			t.Errorf("%s: opening succeeded, want an error", name)
 			continue
 		}
 		if strings.Contains(err.Error(), secret) {
-			t.Errorf("%s: the error holds the password: %v", name, err)
+			t.Errorf("%s: the error leaks the password: %v", name, err)
 		}
 	}
 }
@@ -63,19 +63,19 @@ func TestCredentialsInOptions(t *testing.T) {
 		dsn := d.newDSN(t)
 		bare := strings.Replace(dsn, "onceberg-secret", "wrong", 1)
 		if bare == dsn {
-			t.Fatalf("%s: the DSN is not one of a server started here", d.name)
+			t.Fatalf("%s: the DSN lacks the local test server's credentials", d.name)
 		}
 		if _, err := sqlstore.Open(t.Context(), bare, sqlstore.Options{}); err == nil {
-			t.Fatalf("%s: opened with a wrong password", d.name)
+			t.Fatalf("%s: Open() succeeded with the wrong password, want an error", d.name)
 		}
 		s, err := sqlstore.Open(t.Context(), withLongLimits(bare), sqlstore.Options{User: "onceberg", Password: "onceberg-secret"})
 		if err != nil {
-			t.Fatalf("%s: %v", d.name, err)
+			t.Fatalf("%s: Open() with credentials in Options failed: %v", d.name, err)
 		}
 		s.Close()
 	})
 	if _, err := sqlstore.Open(t.Context(), ":memory:", sqlstore.Options{Password: "x"}); err == nil {
-		t.Error("Open of SQLite accepts a password")
+		t.Error("Open() of SQLite with a password succeeded, want an error")
 	}
 }
 
@@ -85,7 +85,7 @@ func TestSQLiteErrorNamesTheFile(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "none", "x.db")
 	_, err := sqlstore.OpenDB(t.Context(), "sqlite:"+file+"?_key=s3cret", sqlstore.Options{})
 	if err == nil || !strings.Contains(err.Error(), file) || strings.Contains(err.Error(), "s3cret") {
-		t.Error(err)
+		t.Errorf("got error %v, want one that names %s and omits the secret", err, file)
 	}
 }
 
@@ -95,7 +95,7 @@ func TestSQLiteInMemory(t *testing.T) {
 	mustMigrate(t, s)
 	claim := newClaim()
 	if got, err := s.Reserve(t.Context(), claim); err != nil || !got.Acquired {
-		t.Fatalf("Reserve: %+v, %v", got, err)
+		t.Fatalf("Reserve() = %+v, %v; want the key acquired", got, err)
 	}
 	if _, err := s.Load(t.Context(), claim.Key); err != nil {
 		t.Fatalf("Load: %v", err)
@@ -126,7 +126,7 @@ func TestCloseLeavesForeignDatabaseOpen(t *testing.T) {
 			t.Fatal(err)
 		}
 		if err := db.PingContext(t.Context()); err != nil {
-			t.Errorf("the database was closed with the store: %v", err)
+			t.Errorf("PingContext() = %v after closing the store, want the database to stay open", err)
 		}
 	})
 }
@@ -141,7 +141,7 @@ func TestPoolSize(t *testing.T) {
 				t.Fatal(err)
 			}
 			if got := s.Base().Stats().MaxOpenConnections; got != want {
-				t.Errorf("%s: MaxPoolSize %d opens at most %d connections for requests, want %d", d.name, set, got, want)
+				t.Errorf("%s: MaxPoolSize %d: MaxOpenConnections = %d, want %d", d.name, set, got, want)
 			}
 			s.Close()
 		}
@@ -153,7 +153,7 @@ func TestPostgresWithoutTLS(t *testing.T) {
 	dsn, _, _ := strings.Cut(testdb.Postgres(t).Database(t), "?")
 	_, err := sqlstore.OpenDB(t.Context(), withLongLimits(dsn), sqlstore.Options{})
 	if err == nil || !strings.Contains(err.Error(), "?sslmode=disable") {
-		t.Errorf("the error does not name the parameter: %v", err)
+		t.Errorf("got error %v, want one that suggests ?sslmode=disable", err)
 	}
 }
 
@@ -170,10 +170,10 @@ func TestOpenWithoutResponse(t *testing.T) {
 		_, err := sqlstore.OpenDB(ctx, withLongLimits(dsn), sqlstore.Options{})
 		cancel()
 		if !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("%s: error %v", dsn[:5], err)
+			t.Errorf("%s: OpenDB() error = %v, want DeadlineExceeded", dsn[:5], err)
 		}
 		if took := time.Since(start); took > cancelTimeout {
-			t.Errorf("%s: returned after %v", dsn[:5], took)
+			t.Errorf("%s: OpenDB() returned after %v, want at most %v", dsn[:5], took, cancelTimeout)
 		}
 	}
 }
@@ -188,7 +188,7 @@ func TestMySQLSession(t *testing.T) {
 	err := openDB(t, dsn, sqlstore.Options{}).QueryRow("SELECT CONCAT_WS(' ', @@autocommit + 0, @@completion_type, "+
 		"@@sql_select_limit > 1, @@character_set_client, @@sql_mode, @@wait_timeout, CONVERT(? USING utf8mb4))", `🧊\'`).Scan(&got)
 	if want := `1 NO_CHAIN 1 utf8mb4 ANSI_QUOTES,STRICT_ALL_TABLES 360 🧊\'`; got != want || err != nil {
-		t.Errorf("got %s, %v, want %s", got, err, want)
+		t.Errorf("session variables = %s, %v; want %s", got, err, want)
 	}
 
 	if err := sqlstore.Migrate(t.Context(), openDB(t, dsn, sqlstore.Options{})); err != nil {
@@ -203,7 +203,7 @@ func TestMySQLSession(t *testing.T) {
 		err := check(t.Context(), bun.NewDB(pool, mysqldialect.New()))
 		for _, setting := range []string{"autocommit", "completion_type", "NO_BACKSLASH_ESCAPES", "charset"} {
 			if err == nil || !strings.Contains(err.Error(), setting) {
-				t.Errorf("a pool of the caller with a wrong %s: %v", setting, err)
+				t.Errorf("checking a caller's pool with the wrong %s returned %v, want an error that names the setting", setting, err)
 			}
 		}
 	}

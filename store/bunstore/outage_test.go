@@ -35,18 +35,18 @@ func TestIsOutageOnOwnPool(t *testing.T) {
 			_, invalidQuery := pool.ExecContext(t.Context(), "SELECT missing")
 			for _, other := range []error{invalidQuery, io.ErrUnexpectedEOF, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}} {
 				if s.IsOutage(t.Context(), other) {
-					t.Errorf("%q counts as an outage of a healthy database", other)
+					t.Errorf("IsOutage(%q) = true on a healthy database, want false", other)
 				}
 			}
 
 			proxy.Cut()
 			for range 2 { // on the broken connection, and on a new one
 				if _, err := pool.ExecContext(t.Context(), "SELECT 1"); !s.IsOutage(t.Context(), err) {
-					t.Errorf("%v does not count as an outage", err)
+					t.Errorf("IsOutage(%v) = false, want true", err)
 				}
 			}
 			if s.IsOutage(t.Context(), invalidQuery) {
-				t.Errorf("%q counts as an outage", invalidQuery)
+				t.Errorf("IsOutage(%q) = true, want false", invalidQuery)
 			}
 		})
 	}

@@ -60,7 +60,8 @@ func TestUploadInTransaction(t *testing.T) {
 			return err
 		}).ServeHTTP(w, r)
 		if w.Code != status || status == 200 && w.Body.String() != body {
-			t.Errorf("conflict after %d bytes: %d %s", conflictAfter, w.Code, w.Body)
+			t.Errorf("upload with a conflict after %d bytes returned %d %s, want %d (echoing the body if 200)",
+				conflictAfter, w.Code, w.Body, status)
 		}
 	}
 }
@@ -74,7 +75,7 @@ func TestHandlerCallsAnotherRoute(t *testing.T) {
 		guard.Handler(op, op.Path, func(w http.ResponseWriter, r *http.Request) error {
 			inner, err := sqlstore.Tx(r.Context())
 			if inner == nil || inner != outer {
-				t.Error("the inner handler does not have the transaction of the request")
+				t.Error("the inner handler did not receive the request's transaction")
 			}
 			w.WriteHeader(http.StatusCreated)
 			return err
@@ -85,7 +86,7 @@ func TestHandlerCallsAnotherRoute(t *testing.T) {
 		r, w := httptest.NewRequest(op.Method, op.Path, http.NoBody), httptest.NewRecorder()
 		r.Header[op.KeyHeader] = keys
 		if batch.ServeHTTP(w, r); w.Code != http.StatusCreated {
-			t.Errorf("keys %q: %d %s", keys, w.Code, w.Body)
+			t.Errorf("request with keys %q returned %d %s, want 201", keys, w.Code, w.Body)
 		}
 	}
 }
@@ -97,7 +98,7 @@ func TestReadOnlyPostStreams(t *testing.T) {
 		return http.NewResponseController(w).Flush()
 	}).ServeHTTP(sent, httptest.NewRequest(op.Method, op.Path, http.NoBody))
 	if !sent.Flushed {
-		t.Errorf("the response was buffered: %d %s", sent.Code, sent.Body)
+		t.Errorf("the response %d %s was buffered, want it flushed", sent.Code, sent.Body)
 	}
 }
 
@@ -124,6 +125,6 @@ func TestSlowMutationOnOwnSQLitePool(t *testing.T) {
 		return successOutcome(), store.Commit, err
 	})
 	if err != nil || runs != 1 {
-		t.Errorf("%d runs, error %v", runs, err)
+		t.Errorf("got %d runs, error %v; want 1 run and no error", runs, err)
 	}
 }

@@ -74,7 +74,7 @@ func TestPendingWritesPrecedeCommit(t *testing.T) {
 			return calls
 		})
 		if errs[0] != nil || !n.isDuplicate(errs[1]) || errs[2] != nil {
-			t.Errorf("errors %v", errs)
+			t.Errorf("the late writes returned %v, want a duplicate key error from the second only", errs)
 		}
 		n.wantNotes(t, "ab")
 	})
@@ -122,7 +122,7 @@ func TestModelHookOfLateWriteDoesNotWaitForCommit(t *testing.T) {
 			}}
 		})
 		if waited := time.Since(start); waited > 0 {
-			t.Errorf("waited %s", waited)
+			t.Errorf("the late write waited %s, want no wait", waited)
 		}
 		n.wantNotes(t, "")
 	})

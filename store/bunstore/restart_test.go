@@ -37,14 +37,14 @@ func TestServerRestarts(t *testing.T) {
 				})
 				srv.Start(t)
 				if err := s.Finalize(t.Context(), claim.Key, claim.Token, successOutcome(), claim.Retain); err != nil {
-					t.Errorf("%s: Finalize after the restart: %v", end, err)
+					t.Errorf("%s: Finalize() failed after the restart: %v", end, err)
 				}
 				if _, err := s.Transact(t.Context(), newClaim(), emptyMutation); err != nil {
-					t.Errorf("%s: Transact after the restart: %v", end, err)
+					t.Errorf("%s: Transact() failed after the restart: %v", end, err)
 				}
 			}
 			if rec, err := s.Load(t.Context(), claim.Key); err != nil || !rec.Final() {
-				t.Errorf("Load: %+v, %v", rec, err)
+				t.Errorf("Load() = %+v, %v; want a final record", rec, err)
 			}
 		})
 	}
@@ -78,7 +78,7 @@ func TestLostResponses(t *testing.T) {
 		got, err := remote.Reserve(t.Context(), claim)
 		<-lost
 		if err != nil || !got.Acquired || got.TakenOver {
-			t.Fatalf("Reserve: %+v, %v", got, err)
+			t.Fatalf("Reserve() = %+v, %v; want the key acquired without a takeover", got, err)
 		}
 		lost = proxy.LoseResponse("UPDATE")
 		if err := remote.Renew(t.Context(), claim.Key, claim.Token, claim.Lease); err != nil {
@@ -92,11 +92,11 @@ func TestLostResponses(t *testing.T) {
 		<-lost
 		lost = proxy.LoseResponse("SELECT")
 		if rec, err := remote.Load(t.Context(), claim.Key); err != nil || !rec.Final() {
-			t.Errorf("Load: %+v, %v", rec, err)
+			t.Errorf("Load() = %+v, %v; want a final record", rec, err)
 		}
 		<-lost
 		if rec, err := s.Load(t.Context(), claim.Key); err != nil || rec.Token != claim.Token {
-			t.Errorf("Load: %+v, %v", rec, err)
+			t.Errorf("Load() = %+v, %v; want a record with token %q", rec, err, claim.Token)
 		}
 	})
 }

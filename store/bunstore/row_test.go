@@ -30,7 +30,7 @@ func TestZeroAndNull(t *testing.T) {
 			}
 			read.ReadAt, read.MayBeLost, read.Writer, read.Horizon = 0, false, 0, 0
 			if diff := cmp.Diff(written, read); diff != "" {
-				t.Errorf("written and read differ:\n%s", diff)
+				t.Errorf("round trip mismatch (-written +read):\n%s", diff)
 			}
 		}
 		for column, want := range map[string]int{"http_status": 0, "finalized_at": 0, "lease_expires_at": 0, "attempt": 0, "expires_at": 0} {
@@ -40,7 +40,7 @@ func TestZeroAndNull(t *testing.T) {
 				t.Fatal(err)
 			}
 			if n != 1 {
-				t.Errorf("%s is not stored as %d", column, want)
+				t.Errorf("found %d rows with %s = %d, want 1", n, column, want)
 			}
 		}
 	})
@@ -88,14 +88,14 @@ func TestCorruptRows(t *testing.T) {
 			mustExec(t, s.Base(), "UPDATE iceberg_idempotency_key_meta SET "+d.translateSQL(edit)+" WHERE idempotency_key = '"+claim.Key+"'")
 
 			if rec, err := s.Load(t.Context(), claim.Key); !errors.Is(err, store.ErrCorrupt) {
-				t.Errorf("%s: Load: record %+v, error %v", name, rec, err)
+				t.Errorf("%s: Load() = %+v, %v; want ErrCorrupt", name, rec, err)
 			}
 			if got, err := s.Reserve(t.Context(), newAttempt(claim)); !errors.Is(err, store.ErrCorrupt) {
-				t.Errorf("%s: Reserve: %+v, error %v", name, got, err)
+				t.Errorf("%s: Reserve() = %+v, %v; want ErrCorrupt", name, got, err)
 			}
 			rec, err := s.Transact(t.Context(), newAttempt(claim), emptyMutation)
 			if !errors.Is(err, store.ErrCorrupt) {
-				t.Errorf("%s: Transact: record %+v, error %v", name, rec, err)
+				t.Errorf("%s: Transact() = %+v, %v; want ErrCorrupt", name, rec, err)
 			}
 		}
 	})
@@ -151,18 +151,18 @@ func FuzzRecord(f *testing.F) {
 		rec, err := bunstore.Record(r)
 		if err != nil {
 			if !errors.Is(err, store.ErrCorrupt) {
-				t.Fatalf("error %v, want %v", err, store.ErrCorrupt)
+				t.Fatalf("decoding the row returned %v, want %v", err, store.ErrCorrupt)
 			}
 			return
 		}
 		if rec.Key == "" || rec.Token == "" {
-			t.Fatalf("a record without key or token: %+v", rec)
+			t.Fatalf("decoded record = %+v, want a key and a token", rec)
 		}
 		if rec.Final() != (r.Status != nil) {
-			t.Fatalf("status %v became %+v", r.Status, rec.Outcome)
+			t.Fatalf("status %v decoded to outcome %+v, want an outcome exactly when there is a status", r.Status, rec.Outcome)
 		}
 		if o := rec.Outcome; o != nil && (o.Status < 100 || o.Status > 599 || !o.Kind.Valid() || o.Header == nil) {
-			t.Fatalf("an outcome that cannot be: %+v", o)
+			t.Fatalf("decoded outcome = %+v, want a valid status, kind and header", o)
 		}
 	})
 }
@@ -181,7 +181,7 @@ func TestHeaderRoundTrip(t *testing.T) {
 			t.Fatal(err)
 		}
 		if diff := cmp.Diff(header, decoded); diff != "" {
-			t.Fatalf("encoded and decoded differ:\n%s", diff)
+			t.Fatalf("round trip mismatch (-original +decoded):\n%s", diff)
 		}
 	})
 }
@@ -193,6 +193,6 @@ func TestHeaderIsReadable(t *testing.T) {
 		t.Fatal(err)
 	}
 	if want := `{"ETag":["\"5\""],"Location":["/v1/t"]}`; encoded != want {
-		t.Errorf("encoded as %s, want %s", encoded, want)
+		t.Errorf("encoded header = %s, want %s", encoded, want)
 	}
 }

@@ -86,7 +86,7 @@ func checkRoundTrip(t *testing.T, s *sqlstore.Store, handler func(context.Contex
 		}
 		replay, err := s.Transact(t.Context(), newAttempt(*claim), emptyMutation)
 		if err != nil || replay == nil || replay.Audit != claim.Audit || !reflect.DeepEqual(replay.Outcome, &outcome) {
-			t.Fatalf("the replay: %+v, %v", replay, err)
+			t.Fatalf("retried Transact() = %+v, %v; want the original audit and outcome", replay, err)
 		}
 	}
 	if _, err := s.PurgeExpired(t.Context(), 10); err != nil {
@@ -157,7 +157,7 @@ func TestHexOutputBehindPgBouncer(t *testing.T) {
 	t.Parallel()
 	_, err := sqlstore.OpenDB(t.Context(), testdb.PgBouncer(t, withDefaults(t, "bytea_output = escape")), sqlstore.Options{})
 	if err == nil || !strings.Contains(err.Error(), "bytea_output") {
-		t.Errorf("the error does not name the setting: %v", err)
+		t.Errorf("got error %v, want one that names bytea_output", err)
 	}
 }
 
@@ -206,7 +206,7 @@ func TestHandlerChangesSettingsOnPostgres(t *testing.T) {
 			if d.name == "pq" || d.name == "pgx" { // an application's pool of one connection has none for the reservation
 				err := transact(t.Context(), s, true, becomeReadOnly)
 				if !errors.Is(err, store.ErrRefused) || !strings.Contains(err.Error(), "transaction_read_only") {
-					t.Errorf("the error is not permanent, or does not name the setting: %v", err)
+					t.Errorf("transact() = %v, want ErrRefused naming transaction_read_only", err)
 				}
 				s.Base().SetMaxOpenConns(2)
 			}
@@ -273,7 +273,7 @@ func TestHandlerChangesSettingsOnMySQL(t *testing.T) {
 			s.Base().Close()
 			const isRecent = "http_status = 200 AND finalized_at BETWEEN created_at - 1000 AND created_at + 3600000"
 			if n := countOf(t, admin, "iceberg_idempotency_key_meta WHERE "+isRecent); n != 4*(i+1) {
-				t.Fatalf("%s: %d records were committed with the right time, want %d", change, n, 4*(i+1))
+				t.Fatalf("%s: %d records were committed with the correct time, want %d", change, n, 4*(i+1))
 			}
 		}
 	})
@@ -309,7 +309,7 @@ func TestReadOnlyHandler(t *testing.T) {
 				return execute(statements...)(ctx)
 			}
 			if err := transact(t.Context(), s, false, handler); err != nil {
-				t.Errorf("%q without a key: %v", statements, err)
+				t.Errorf("transact(%q) without a key failed: %v", statements, err)
 			}
 			checkRoundTrip(t, s, handler) // one commit and one rejection
 			if runs != 3 {
@@ -317,7 +317,7 @@ func TestReadOnlyHandler(t *testing.T) {
 			}
 		}
 		if n := balance(t, admin, "a"); n != deposits {
-			t.Errorf("%d deposits, want %d", n, deposits)
+			t.Errorf("balance = %d, want %d", n, deposits)
 		}
 	})
 }
@@ -332,15 +332,15 @@ func TestReadOnlyAfterChangeLosesRecord(t *testing.T) {
 	claim := newClaim()
 	claim.NoTakeover = true
 	_, err := s.Transact(t.Context(), claim, func(ctx context.Context) (store.Outcome, store.Decision, error) {
-		sqlstore.OnRollback(ctx, func() { t.Error("a committed change was undone") })
+		sqlstore.OnRollback(ctx, func() { t.Error("OnRollback ran for a committed change") })
 		return successOutcome(), store.Commit, errors.Join(deposit(ctx, sqlstore.DB(ctx, nil), "a"), execute("SET TRANSACTION READ ONLY")(ctx))
 	})
 	if !errors.Is(err, store.ErrUnknownOutcome) {
-		t.Errorf("the first attempt: %v", err)
+		t.Errorf("the first Transact() returned %v, want ErrUnknownOutcome", err)
 	}
 	s.SetSkew(2 * longTimeout)
 	if rec, err := s.Transact(t.Context(), newAttempt(claim), depositMutation); err != nil || rec == nil || !rec.LeaseExpired || balance(t, s, "a") != 1 {
-		t.Errorf("the retry: record %+v, error %v, balance %d", rec, err, balance(t, s, "a"))
+		t.Errorf("retried Transact() = %+v, %v with balance %d; want an expired lease and balance 1", rec, err, balance(t, s, "a"))
 	}
 }
 
@@ -352,7 +352,8 @@ func TestReadOnlyDatabaseIsNamed(t *testing.T) {
 	mustExec(t, admin.Base(), "ALTER DATABASE "+address.Path[1:]+" SET default_transaction_read_only = on")
 	_, err := open(t, dsn).Transact(t.Context(), newClaim(), emptyMutation)
 	if err == nil || !strings.Contains(err.Error(), "transaction_read_only") || rowsOfStore(t, admin) != 0 {
-		t.Errorf("error %v, %d records", err, rowsOfStore(t, admin))
+		t.Errorf("Transact() error = %v with %d records, want an error naming transaction_read_only and no records",
+			err, rowsOfStore(t, admin))
 	}
 }
 
@@ -376,7 +377,7 @@ func TestQuestionMarkInSchema(t *testing.T) {
 		checkRoundTrip(t, s, execute(leave))
 		s.SetSkew(3 * time.Hour)
 		if n, err := s.PurgeExpired(t.Context(), 10); n != 4 || err != nil {
-			t.Errorf("%d records were purged, error %v", n, err)
+			t.Errorf("PurgeExpired() = %d, %v; want 4", n, err)
 		}
 	})
 }
@@ -404,7 +405,7 @@ func TestNoScansAfterVacuumOfEmptyTable(t *testing.T) {
 		return inserted == filler+9*2
 	})
 	if scanned >= filler {
-		t.Errorf("%d rows were scanned", scanned)
+		t.Errorf("scanned %d rows, want fewer than %d", scanned, filler)
 	}
 }
 
@@ -428,11 +429,11 @@ func TestNoReplayOfUncommittedRecord(t *testing.T) {
 	s.Base().SetMaxOpenConns(1)
 	for _, key := range []string{committed.Key, running.Key} { // the first confirmation also covers the neighbouring records
 		if rec, err := s.Load(t.Context(), key); err != nil || rec.Final() != (key == committed.Key) {
-			t.Errorf("committed: %t: record %+v, error %v", key == committed.Key, rec, err)
+			t.Errorf("Load() = %+v, %v; want Final() = %t", rec, err, key == committed.Key)
 		}
 	}
 	if n := countOf(t, s, "iceberg_idempotency_key_meta WHERE http_status = 200"); n != 2 {
-		t.Errorf("the session sees %d final records, so the store has changed its isolation level", n)
+		t.Errorf("the session sees %d final records, want 2: the store changed its isolation level", n)
 	}
 }
 
@@ -443,7 +444,7 @@ func TestStatementsCanBeReplicated(t *testing.T) {
 	s := applicationMySQL().open(t, dsn+"?binlog_format=STATEMENT&timestamp=1000")
 	checkRoundTrip(t, s, execute("SELECT 1"))
 	if n := countOf(t, admin, "iceberg_idempotency_key_meta WHERE finalized_at = 1000000"); n != 4 {
-		t.Errorf("%d of 4 records were written with the timestamp of the session", n)
+		t.Errorf("%d records were written with the session's timestamp, want 4", n)
 	}
 }
 
@@ -467,7 +468,7 @@ func TestRetryRacesWithReadOnlyAfterChange(t *testing.T) {
 	mustExec(t, note, "UPDATE iceberg_idempotency_key_meta SET attempt = 1")
 	retry.Go(func() {
 		if rec, err := s.Transact(t.Context(), newAttempt(claim), depositMutation); err != nil || rec == nil || !rec.LeaseExpired {
-			t.Errorf("the retry: record %+v, error %v", rec, err)
+			t.Errorf("retried Transact() = %+v, %v; want a record with an expired lease", rec, err)
 		}
 	})
 	testkit.Wait(t, "the retry's statement", func() bool {
@@ -477,7 +478,7 @@ func TestRetryRacesWithReadOnlyAfterChange(t *testing.T) {
 		t.Fatal(err)
 	}
 	if retry.Wait(); balance(t, s, "a") != 0 {
-		t.Error("the retry has run the handler again")
+		t.Error("the retry ran the handler again")
 	}
 }
 
@@ -496,7 +497,7 @@ func TestDeferredConstraintIsPermanent(t *testing.T) {
 				return err
 			})
 			if !errors.Is(err, store.ErrRefused) || errors.Is(err, store.ErrBusy) {
-				t.Errorf("keyed: %t: %v", keyed, err)
+				t.Errorf("transact(keyed=%t) = %v, want ErrRefused without ErrBusy", keyed, err)
 			}
 		}
 	})
@@ -517,12 +518,12 @@ func TestRejectionAfterNoWait(t *testing.T) {
 		_, err = s.Transact(t.Context(), claim, func(ctx context.Context) (store.Outcome, store.Decision, error) {
 			runs++
 			if _, err := sqlstore.DB(ctx, nil).ExecContext(ctx, "SELECT 1 FROM account FOR UPDATE NOWAIT"); err == nil {
-				t.Error("the rows are not locked")
+				t.Error("SELECT FOR UPDATE NOWAIT succeeded, want a lock error")
 			}
 			return successOutcome(), store.Reject, nil
 		})
 		if rec, _ := s.Load(t.Context(), claim.Key); err != nil || runs != 1 || rec == nil || !rec.Final() {
-			t.Errorf("%d runs, record %+v, error %v", runs, rec, err)
+			t.Errorf("got %d runs, record %+v, error %v; want 1 run and a final record", runs, rec, err)
 		}
 	})
 }

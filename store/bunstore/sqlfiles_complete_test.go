@@ -46,7 +46,8 @@ func TestSQLFilesAreComplete(t *testing.T) {
 			isShown = sqlPattern(text).MatchString(files)
 		}
 		if !isShown {
-			t.Errorf("%s: no file has this SQL. Make sqlfiles_script_test.go send it, and run: %s\n%s", position, updateCommand, text)
+			t.Errorf("%s: this SQL is not in any golden file; make sqlfiles_script_test.go send it, then run: %s\n%s",
+				position, updateCommand, text)
 		}
 	}
 }

@@ -88,7 +88,7 @@ func TestSQLFiles(t *testing.T) {
 				}
 			}
 			if diff := cmp.Diff(v.read(t), got); diff != "" {
-				t.Errorf("the SQL differs from %s (-file +sent). If you intend that, run: %s\n%s", v.file(), updateCommand, diff)
+				t.Errorf("the SQL differs from %s (-file +sent); if that is intended, run: %s\n%s", v.file(), updateCommand, diff)
 			}
 		})
 	}

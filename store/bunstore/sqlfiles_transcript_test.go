@@ -80,7 +80,7 @@ func (r *transcript) format(t *testing.T) string {
 	firstSection := map[string]string{}
 	for _, section := range r.sections {
 		if len(section.requests) == 0 {
-			t.Errorf("the section %q has sent nothing", section.name)
+			t.Errorf("section %q sent no statements", section.name)
 		}
 		if section.chapter != "" {
 			fmt.Fprintf(&file, "\n\n-- %[1]s\n-- %[2]s\n-- %[1]s", strings.Repeat("=", sqlWidth-3), section.chapter)
@@ -104,7 +104,7 @@ func (r *transcript) format(t *testing.T) string {
 func (r sqlRequest) format(t *testing.T) string {
 	text := formatSQL(r.text)
 	if withoutSpace(text) != withoutSpace(r.text) {
-		t.Errorf("formatSQL has changed more than white space:\n%s\n%s", r.text, text)
+		t.Errorf("formatSQL() changed more than whitespace:\n%s\n%s", r.text, text)
 	}
 	text = strings.TrimSuffix(text, ";") + ";\n"
 	if count := strings.Count(text, ";\n"); count > 1 {

@@ -63,7 +63,7 @@ func abandonCommits(t *testing.T, s *sqlstore.Store, change string, countWaiting
 			return
 		}
 	}
-	t.Fatalf("more than %d commits wait for the standby", most)
+	t.Fatalf("more than %d commits are waiting for the standby, want the next to fail with ErrNoStandby", most)
 }
 
 // These select the sessions whose commits are waiting for the standby.
@@ -117,7 +117,7 @@ func TestAbandonedCommitsCount(t *testing.T) {
 		abandonCommits(t, n.s, "", func() int { return countOf(t, n.admin, waitingOnPostgres) })
 		first, err := n.s.Base().Conn(t.Context())
 		if err != nil {
-			t.Errorf("node %d has no connection for reads: %v", i, err)
+			t.Errorf("node %d: Conn() = %v, want a connection left for reads", i, err)
 			return
 		}
 		defer first.Close()
@@ -126,7 +126,7 @@ func TestAbandonedCommitsCount(t *testing.T) {
 			return
 		}
 		if err := n.s.Base().PingContext(t.Context()); !errors.Is(err, sqldialect.ErrNoConnection) {
-			t.Errorf("node %d has a connection in the place of the abandoned one: %v", i, err)
+			t.Errorf("node %d: PingContext() = %v, want ErrNoConnection because the abandoned connection still counts", i, err)
 		}
 		testkit.Wait(t, "the node not to be ready", func() bool { return errors.Is(n.s.CheckMigrations(t.Context()), sqldialect.ErrNoStandby) })
 	})
@@ -175,7 +175,7 @@ func TestRecountWithoutProbes(t *testing.T) {
 	first.Close()
 	second.Close()
 	if err := pool.Admit(t.Context()); err != nil || !pool.HasAbandoned() {
-		t.Errorf("the running statement is not counted; error %v", err)
+		t.Errorf("Admit() = %v, want nil with the running statement still counted as abandoned", err)
 	}
 	mustExec(t, admin.Base(), "SELECT pg_terminate_backend(pid) FROM "+sleeping)
 	testkit.Wait(t, "the recount", func() bool { return pool.Admit(t.Context()) == nil && !pool.HasAbandoned() })
@@ -237,11 +237,11 @@ func TestReplaysShareConfirmationOnMySQL(t *testing.T) {
 	for wantWrites, node := range []*sqlstore.Store{s, open(t, dsn)} {
 		for _, claim := range slices.Concat(claims[10:], claims) {
 			if rec, err := node.Transact(t.Context(), retryOf(claim), emptyMutation); err != nil || rec == nil || !rec.Final() {
-				t.Fatalf("the replay: %+v, %v", rec, err)
+				t.Fatalf("retried Transact() = %+v, %v; want a final record", rec, err)
 			}
 		}
 		if writes := countOf(t, s, "iceberg_idempotency_key_meta WHERE attempt > 1"); writes != wantWrites {
-			t.Errorf("%d records were written again, want %d", writes, wantWrites)
+			t.Errorf("%d records were rewritten, want %d", writes, wantWrites)
 		}
 	}
 }
@@ -267,7 +267,7 @@ func TestReplaysShareConfirmation(t *testing.T) {
 	// A running transaction, such as one of autovacuum, could be older than the records.
 	testkit.Wait(t, "the end of all transactions", func() bool { return countOf(t, s, "pg_stat_activity WHERE backend_xid IS NOT NULL") == 0 })
 	if !isReplayed(claims[0]) {
-		t.Fatal("no replay with the standby")
+		t.Fatal("the record was not replayed with the standby running")
 	}
 	mustCommit(claims[2])
 	standby.Stop(t)
@@ -275,7 +275,7 @@ func TestReplaysShareConfirmation(t *testing.T) {
 	s.SetDurableTimeout(time.Second)
 	for i, want := range []bool{true, true, false, true} {
 		if got := isReplayed(claims[i%3]); got != want {
-			t.Errorf("record %d: replayed: %t", i%3, got)
+			t.Errorf("isReplayed(record %d) = %t, want %t", i%3, got, want)
 		}
 	}
 }

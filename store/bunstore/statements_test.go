@@ -36,16 +36,16 @@ func runStatements(t *testing.T, s *sqlstore.Store) {
 		t.Errorf("Finalize: %v", err)
 	}
 	if rec, err := s.Load(t.Context(), one.Key); err != nil || !rec.Final() {
-		t.Errorf("Load: %+v, %v", rec, err)
+		t.Errorf("Load() = %+v, %v; want a final record", rec, err)
 	}
 	if got, err := s.Reserve(t.Context(), newAttempt(one)); err != nil || got.Existing == nil || got.Existing.Token != one.Token {
-		t.Errorf("Reserve again: %+v, %v", got, err)
+		t.Errorf("second Reserve() = %+v, %v; want the first attempt's record", got, err)
 	}
 	if rec, err := s.Transact(t.Context(), two, emptyMutation); rec != nil || err != nil {
-		t.Errorf("Transact: %v, %v", rec, err)
+		t.Errorf("Transact() = %v, %v; want nil, nil", rec, err)
 	}
 	if rec, err := s.Transact(t.Context(), newAttempt(two), emptyMutation); err != nil || rec == nil || rec.Token != two.Token {
-		t.Errorf("Transact again: %+v, %v", rec, err)
+		t.Errorf("second Transact() = %+v, %v; want the first attempt's record", rec, err)
 	}
 }
 
@@ -106,7 +106,7 @@ func TestRoundTrips(t *testing.T) {
 				return err
 			})
 			if with != without+1 {
-				t.Errorf("pgx: %t: %d round trips with a key, %d without", isPgx, with, without)
+				t.Errorf("pgx: %t: got %d round trips with a key and %d without, want exactly one extra", isPgx, with, without)
 			}
 			runStatements(t, s)
 			mustExec(t, s.Base(), "DEALLOCATE ALL")
@@ -114,7 +114,7 @@ func TestRoundTrips(t *testing.T) {
 		})
 	}
 	if n := balance(t, direct, "a"); n != 8 {
-		t.Errorf("%d deposits, want 8", n)
+		t.Errorf("balance = %d, want 8", n)
 	}
 }
 
@@ -127,6 +127,6 @@ func TestPurgeReadsNoLiveRecordsOnPostgres(t *testing.T) {
 	var lines []string
 	err := s.Base().NewRaw("EXPLAIN ANALYZE "+s.PurgeableKeysSQL(), 500).Scan(t.Context(), &lines)
 	if plan := strings.Join(lines, "\n"); !strings.Contains(plan, "Index Cond") || strings.Contains(plan, "Rows Removed") {
-		t.Errorf("error %v, plan:\n%s", err, plan)
+		t.Errorf("EXPLAIN ANALYZE (error %v): want an index condition and no filtered rows, got:\n%s", err, plan)
 	}
 }

@@ -124,7 +124,7 @@ func TestNewKeysDoNotDeadlock(t *testing.T) {
 						err = s.Release(t.Context(), claim.Key, claim.Token)
 					}
 					if err != nil || !got.Acquired {
-						t.Errorf("Reserve and Release: %+v, %v", got, err)
+						t.Errorf("Reserve() and Release() = %+v, %v; want the key acquired and released", got, err)
 					}
 				}
 			})
@@ -139,7 +139,7 @@ func TestParallelTransactionsOnSQLite(t *testing.T) {
 	createAccounts(t, s)
 	var mode string
 	if err := s.Base().NewRaw("PRAGMA journal_mode").Scan(t.Context(), &mode); err != nil || mode != "wal" {
-		t.Fatalf("journal mode %q, %v", mode, err)
+		t.Fatalf("journal_mode = %q, %v; want wal", mode, err)
 	}
 	concurrently(50, func(int) {
 		rec, err := s.Transact(t.Context(), newClaim(), func(ctx context.Context) (store.Outcome, store.Decision, error) {
@@ -152,7 +152,7 @@ func TestParallelTransactionsOnSQLite(t *testing.T) {
 			return successOutcome(), store.Commit, err
 		})
 		if rec != nil || err != nil {
-			t.Errorf("Transact: record %v, error %v", rec, err)
+			t.Errorf("Transact() = %v, %v; want nil, nil", rec, err)
 		}
 	})
 	if n := balance(t, s, "a"); n != 50 {
@@ -176,7 +176,7 @@ func TestReadsDuringTransactionOnSQLite(t *testing.T) {
 		}
 		var n int
 		if err := s.Base().NewSelect().Table("account").Column("balance").Where("name = 'a'").Scan(ctx, &n); err != nil || n != 0 {
-			t.Errorf("a read beside the transaction: %d, %v", n, err)
+			t.Errorf("balance outside the transaction = %d, %v; want 0", n, err)
 		}
 		return successOutcome(), store.Commit, nil
 	})
@@ -198,10 +198,10 @@ func TestSQLiteLockedByAnotherProcess(t *testing.T) {
 	defer cancel()
 	start := time.Now()
 	if _, err := s.Reserve(ctx, newClaim()); !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("Reserve: %v", err)
+		t.Errorf("Reserve() error = %v, want DeadlineExceeded", err)
 	}
 	if took := time.Since(start); took > cancelTimeout {
-		t.Errorf("Reserve returned after %v", took)
+		t.Errorf("Reserve() returned after %v, want at most %v", took, cancelTimeout)
 	}
 	result := make(chan error, 1)
 	go func() {
@@ -236,21 +236,21 @@ func TestFinalizeOfLockedRow(t *testing.T) {
 		start := time.Now()
 		err = s.Finalize(ctx, claim.Key, claim.Token, successOutcome(), claim.Retain)
 		if !errors.Is(err, context.Canceled) || time.Since(start) > cancelTimeout {
-			t.Errorf("Finalize: %v after %v", err, time.Since(start))
+			t.Errorf("Finalize() = %v after %v, want context.Canceled within %v", err, time.Since(start), cancelTimeout)
 		}
 		rec, err := s.Load(t.Context(), claim.Key)
 		if err != nil || rec.Token != claim.Token || rec.Final() {
-			t.Errorf("Load while it is unknown: %+v, %v", rec, err)
+			t.Errorf("Load() after the canceled Finalize() = %+v, %v; want the original reservation", rec, err)
 		}
 		if err := tx.Rollback(); err != nil {
 			t.Fatal(err)
 		}
 		// The statement that was given up may still be carried out.
 		if err := s.Finalize(t.Context(), claim.Key, claim.Token, successOutcome(), claim.Retain); err != nil {
-			t.Errorf("Finalize again: %v", err)
+			t.Errorf("second Finalize() failed: %v", err)
 		}
 		if rec, err := s.Load(t.Context(), claim.Key); err != nil || !rec.Final() {
-			t.Errorf("Load: %+v, %v", rec, err)
+			t.Errorf("Load() = %+v, %v; want a final record", rec, err)
 		}
 	})
 }
@@ -273,19 +273,19 @@ func TestTimeWithinKey(t *testing.T) {
 			before := now(t, s)
 			got, err := s.Reserve(t.Context(), newAttempt(claim))
 			if err != nil || got.Existing == nil || got.Existing.Token != claim.Token {
-				t.Fatalf("%s: a duplicate: %+v, %v", name, got, err)
+				t.Fatalf("%s: duplicate Reserve() = %+v, %v; want the first attempt's record", name, got, err)
 			}
 			if left := got.Existing.LeaseExpiresAt.Sub(before); left <= 0 || left > claim.Lease {
-				t.Errorf("%s: %v of the lease are left, want up to %v", name, left, claim.Lease)
+				t.Errorf("%s: remaining lease = %v, want more than 0 and at most %v", name, left, claim.Lease)
 			}
 			transacting := newClaim()
 			transacting.Key = keyWithTime(at)
 			if rec, err := s.Transact(t.Context(), transacting, emptyMutation); rec != nil || err != nil {
-				t.Errorf("%s: Transact: %v, %v", name, rec, err)
+				t.Errorf("%s: Transact() = %v, %v; want nil, nil", name, rec, err)
 			}
 			rec, err := s.Transact(t.Context(), newAttempt(transacting), emptyMutation)
 			if err != nil || rec == nil || rec.Token != transacting.Token {
-				t.Errorf("%s: Transact again: %v, %v", name, rec, err)
+				t.Errorf("%s: second Transact() = %v, %v; want the first attempt's record", name, rec, err)
 			}
 		}
 	})
@@ -307,7 +307,7 @@ func TestClockIsCorrected(t *testing.T) {
 			claims[name] = claim
 			if name == "transacted" {
 				if rec, err := s.Transact(t.Context(), claim, emptyMutation); rec != nil || err != nil {
-					t.Fatalf("Transact: %v, %v", rec, err)
+					t.Fatalf("Transact() = %v, %v; want nil, nil", rec, err)
 				}
 				continue
 			}
@@ -322,7 +322,7 @@ func TestClockIsCorrected(t *testing.T) {
 		purge := func(want int) {
 			t.Helper()
 			if n, err := s.PurgeExpired(t.Context(), 10); n != want || err != nil {
-				t.Errorf("PurgeExpired: %d, %v, want %d", n, err, want)
+				t.Errorf("PurgeExpired() = %d, %v; want %d", n, err, want)
 			}
 		}
 
@@ -331,15 +331,15 @@ func TestClockIsCorrected(t *testing.T) {
 		for _, name := range []string{"finalized", "transacted"} {
 			got, err := s.Reserve(t.Context(), newAttempt(claims[name]))
 			if err != nil || got.Existing == nil || !got.Existing.Final() {
-				t.Errorf("%s: a retry: %+v, %v", name, got, err)
+				t.Errorf("%s: retried Reserve() = %+v, %v; want a final record", name, got, err)
 			}
 			rec, err := s.Transact(t.Context(), newAttempt(claims[name]), emptyMutation)
 			if err != nil || rec == nil {
-				t.Errorf("%s: a retry in a transaction: %v, %v", name, rec, err)
+				t.Errorf("%s: retried Transact() = %v, %v; want the existing record", name, rec, err)
 			}
 		}
 		if got, err := s.Reserve(t.Context(), newAttempt(claims["reserved"])); err != nil || !got.TakenOver {
-			t.Errorf("Reserve after a lost attempt: %+v, %v", got, err)
+			t.Errorf("Reserve() after a lost attempt = %+v, %v; want a takeover", got, err)
 		}
 		s.SetSkew(time.Hour)
 		purge(3)
@@ -369,7 +369,7 @@ func TestPurgeUsesIndex(t *testing.T) {
 		t.Fatal(err)
 	}
 	if len(plan) == 0 || plan[0].Detail != "SEARCH iceberg_idempotency_key_meta USING INDEX iceberg_idempotency_key_meta_expires_at (expires_at<?)" {
-		t.Errorf("the plan is %+v", plan)
+		t.Errorf("query plan = %+v, want a search of the expires_at index", plan)
 	}
 }
 
@@ -378,6 +378,6 @@ func TestMissingFile(t *testing.T) {
 	t.Parallel()
 	dsn := "file:" + filepath.Join(t.TempDir(), "none.db") + "?mode=rw"
 	if _, err := sqlstore.Open(t.Context(), dsn, sqlstore.Options{}); err == nil {
-		t.Error("opened a missing file")
+		t.Error("Open() of a missing file succeeded, want an error")
 	}
 }

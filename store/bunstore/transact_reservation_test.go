@@ -47,12 +47,12 @@ func TestSlowAttemptKeepsKey(t *testing.T) {
 						mustExec(t, other.Base(), "UPDATE iceberg_idempotency_key_meta SET created_at = 0")
 					}
 					if rec, err := other.Transact(t.Context(), newAttempt(claim), emptyMutation); err != nil || rec == nil || rec.LeaseExpired {
-						t.Errorf("the duplicate: record %+v, error %v, want a held reservation", rec, err)
+						t.Errorf("duplicate Transact() = %+v, %v; want a held reservation", rec, err)
 					}
 					return successOutcome(), store.Commit, nil
 				})
 				if rec != nil || err != nil {
-					t.Errorf("Transact: record %v, error %v", rec, err)
+					t.Errorf("Transact() = %v, %v; want nil, nil", rec, err)
 				}
 			})
 		}
@@ -86,7 +86,8 @@ func TestSilentNodeLosesKey(t *testing.T) {
 				return depositMutation(ctx)
 			})
 			if err == nil || !killed && !errors.Is(err, store.ErrLeaseLost) || undone != 1 || balance(t, other, "a") != 1 {
-				t.Errorf("killed: %t: error %v, %d rollbacks, balance %d", killed, err, undone, balance(t, other, "a"))
+				t.Errorf("killed: %t: got error %v, %d rollbacks, balance %d; want an error (ErrLeaseLost unless killed), 1 rollback, balance 1",
+					killed, err, undone, balance(t, other, "a"))
 			}
 		}
 	})
@@ -105,12 +106,12 @@ func TestLostAttemptIsCancelled(t *testing.T) {
 			t.Error(err)
 		}
 		if rec, err := other.Transact(t.Context(), newAttempt(claim), depositMutation); rec != nil || err != nil {
-			t.Errorf("the retry: record %+v, error %v", rec, err)
+			t.Errorf("retried Transact() = %+v, %v; want nil, nil", rec, err)
 		}
 		return store.Outcome{}, store.Abort, ctx.Err()
 	})
 	if !errors.Is(err, store.ErrLeaseLost) || balance(t, other, "a") != 1 {
-		t.Errorf("error %v, balance %d", err, balance(t, other, "a"))
+		t.Errorf("Transact() error = %v with balance %d, want ErrLeaseLost and balance 1", err, balance(t, other, "a"))
 	}
 }
 
@@ -131,7 +132,7 @@ func TestCancelDuringCommit(t *testing.T) {
 		result := make(chan error)
 		go func() {
 			result <- s.RunInTransaction(ctx, func(ctx context.Context) error {
-				sqlstore.OnRollback(ctx, func() { t.Errorf("%s: undone without proof", d.name) })
+				sqlstore.OnRollback(ctx, func() { t.Errorf("%s: OnRollback ran without proof of a rollback", d.name) })
 				_, err := sqlstore.DB(ctx, nil).ExecContext(ctx, "INSERT INTO slow VALUES (1)")
 				return err
 			})
@@ -144,7 +145,7 @@ func TestCancelDuringCommit(t *testing.T) {
 		cancel()
 		lock.Rollback()
 		if err := <-result; err != nil && !errors.Is(err, store.ErrUnknownOutcome) {
-			t.Errorf("%s: error %v, want a commit or an unknown outcome", d.name, err)
+			t.Errorf("%s: RunInTransaction() = %v, want nil or ErrUnknownOutcome", d.name, err)
 		}
 	})
 }

@@ -42,10 +42,10 @@ func TestDBWithoutTransaction(t *testing.T) {
 	t.Parallel()
 	s, _ := databases[2].openMigrated(t)
 	if db := sqlstore.DB(t.Context(), s.Base()); db != bun.IDB(s.Base()) {
-		t.Errorf("DB returns %v, want the fallback", db)
+		t.Errorf("DB() = %v, want the fallback", db)
 	}
-	if sqlstore.OnRollback(t.Context(), func() { t.Error("undone") }) {
-		t.Error("OnRollback returns true without a transaction")
+	if sqlstore.OnRollback(t.Context(), func() { t.Error("OnRollback ran its callback without a transaction") }) {
+		t.Error("OnRollback() = true without a transaction, want false")
 	}
 }
 
@@ -58,7 +58,7 @@ func TestOnRollback(t *testing.T) {
 		s, _ := d.openMigrated(t)
 		taken := newClaim()
 		if rec, err := s.Transact(t.Context(), taken, emptyMutation); rec != nil || err != nil {
-			t.Fatal(rec, err)
+			t.Fatalf("Transact() = %v, %v; want nil, nil", rec, err)
 		}
 		for name, c := range map[string]struct {
 			claim    store.Claim
@@ -80,7 +80,7 @@ func TestOnRollback(t *testing.T) {
 				_, err := s.Transact(t.Context(), c.claim, func(ctx context.Context) (store.Outcome, store.Decision, error) {
 					for _, step := range []string{"first", "second"} {
 						if !sqlstore.OnRollback(ctx, func() { undone = append(undone, step) }) {
-							t.Errorf("%s: OnRollback returns false in a transaction", name)
+							t.Errorf("%s: OnRollback() = false in a transaction, want true", name)
 						}
 					}
 					if c.panics {
@@ -89,7 +89,7 @@ func TestOnRollback(t *testing.T) {
 					return conflict, c.decision, c.err
 				})
 				if !errors.Is(err, c.err) {
-					t.Errorf("%s: error %v", name, err)
+					t.Errorf("%s: Transact() error = %v, want %v", name, err, c.err)
 				}
 			}()
 			var want []string
@@ -97,7 +97,7 @@ func TestOnRollback(t *testing.T) {
 				want = []string{"second", "first"}
 			}
 			if !slices.Equal(undone, want) {
-				t.Errorf("%s: undone %v, want %v", name, undone, want)
+				t.Errorf("%s: OnRollback callbacks ran as %v, want %v", name, undone, want)
 			}
 		}
 	})
@@ -150,14 +150,14 @@ func TestDeadlock(t *testing.T) {
 						return decide(err)
 					})
 					if rec != nil || err != nil {
-						t.Errorf("Transact: record %v, error %v", rec, err)
+						t.Errorf("Transact() = %v, %v; want nil, nil", rec, err)
 					}
 				})
 				if a, b := balance(t, s, "a"), balance(t, s, "b"); a != 2 || b != 2 {
 					t.Errorf("balances %d and %d, want 2 and 2", a, b)
 				}
 				if runs.Load() < 3 {
-					t.Errorf("%d runs: there was no deadlock", runs.Load())
+					t.Errorf("got %d runs, want at least 3: no deadlock occurred", runs.Load())
 				}
 				if undone.Load() != runs.Load()-2 {
 					t.Errorf("%d of %d runs were undone, want all but 2", undone.Load(), runs.Load())
@@ -178,7 +178,7 @@ func TestPermanentConflict(t *testing.T) {
 		return successOutcome(), store.Commit, err
 	})
 	if rec != nil || err == nil || !strings.Contains(err.Error(), "no luck") {
-		t.Errorf("Transact: record %v, error %v", rec, err)
+		t.Errorf("Transact() = %v, %v; want the serialization failure", rec, err)
 	}
 	if runs != 10 {
 		t.Errorf("the mutation ran %d times, want 10", runs)
@@ -200,7 +200,7 @@ func TestRepeatableRead(t *testing.T) {
 		createAccounts(t, s)
 		first := newClaim()
 		rec, err := s.Transact(t.Context(), first, func(ctx context.Context) (store.Outcome, store.Decision, error) {
-			sqlstore.OnRollback(ctx, func() { t.Error("the transaction was rolled back") })
+			sqlstore.OnRollback(ctx, func() { t.Error("the transaction was rolled back, want it committed") })
 			if err := deposit(ctx, sqlstore.DB(ctx, s.Base()), "a"); err != nil {
 				return store.Outcome{}, store.Abort, err
 			}
@@ -208,14 +208,14 @@ func TestRepeatableRead(t *testing.T) {
 			return successOutcome(), store.Commit, nil
 		})
 		if err != nil || rec != nil || balance(t, s, "a") != 1 {
-			t.Errorf("Transact: record %+v, error %v, want one deposit", rec, err)
+			t.Errorf("Transact() = %+v, %v; want nil, nil and one deposit", rec, err)
 		}
 
 		concurrently(16, func(i int) {
 			claim := newAttempt(first)
 			got, err := s.Reserve(t.Context(), claim)
 			if err != nil || got.Existing == nil || got.Existing.Token != first.Token {
-				t.Errorf("Reserve: %+v, %v", got, err)
+				t.Errorf("Reserve() = %+v, %v; want the first attempt's record", got, err)
 			}
 		})
 	})
@@ -248,16 +248,16 @@ func TestLostCommit(t *testing.T) {
 				})
 				<-lost
 				if rec != nil || err != nil {
-					t.Fatalf("Transact: record %v, error %v", rec, err)
+					t.Fatalf("Transact() = %v, %v; want nil, nil", rec, err)
 				}
 				if n := balance(t, s, "a"); n != 1 {
-					t.Errorf("the mutation was applied %d times", n)
+					t.Errorf("the mutation was applied %d times, want 1", n)
 				}
 				if undone != runs-1 {
-					t.Errorf("%d of %d runs were undone", undone, runs)
+					t.Errorf("%d of %d runs were undone, want all but 1", undone, runs)
 				}
 				if got, err := s.Load(t.Context(), claim.Key); err != nil || got.Token != claim.Token || !got.Final() {
-					t.Errorf("Load: %+v, %v", got, err)
+					t.Errorf("Load() = %+v, %v; want this attempt's final record", got, err)
 				}
 			})
 		}
@@ -275,11 +275,11 @@ func TestUnknownCommit(t *testing.T) {
 		remote.SetResolveTimeout(500 * time.Millisecond)
 		proxy.CutAtResponse("COMMIT")
 		rec, err := remote.Transact(t.Context(), newClaim(), func(ctx context.Context) (store.Outcome, store.Decision, error) {
-			sqlstore.OnRollback(ctx, func() { t.Error("undone although it may have been committed") })
+			sqlstore.OnRollback(ctx, func() { t.Error("OnRollback ran although the transaction may have committed") })
 			return successOutcome(), store.Commit, deposit(ctx, sqlstore.DB(ctx, remote.Base()), "a")
 		})
 		if rec != nil || !errors.Is(err, store.ErrUnknownOutcome) {
-			t.Errorf("Transact: record %v, error %v, want %v", rec, err, store.ErrUnknownOutcome)
+			t.Errorf("Transact() = %v, %v; want %v", rec, err, store.ErrUnknownOutcome)
 		}
 	})
 }

@@ -77,7 +77,8 @@ func TestUnusedTransactionIsReported(t *testing.T) {
 			log.Reset()
 			w := callOperation(t.Context(), guard, step.id, newKey(), step.body, step.change)
 			if strings.Count(log.String(), "bunstore.Join(pool)") != step.errors || !slices.Contains([]int{200, 204, 409}, w.Code) {
-				t.Errorf("step %d: status %d, log %q", i, w.Code, log.String())
+				t.Errorf("step %d: got status %d and log %q; want 200, 204 or 409 and %d mentions of bunstore.Join(pool)",
+					i, w.Code, log.String(), step.errors)
 			}
 		}
 	}
@@ -164,7 +165,8 @@ func TestDeadlineInTransactionGets503(t *testing.T) {
 					cancel()
 					release()
 					if w.Code != http.StatusServiceUnavailable || w.Header().Get("Retry-After") == "" {
-						t.Errorf("deadline of the %s, %s, key %q: %d %s", deadline, library, key, w.Code, w.Body)
+						t.Errorf("%s deadline, %s, key %q: got %d %s, want 503 with Retry-After",
+							deadline, library, key, w.Code, w.Body)
 					}
 					n.wantNotes(t, "")
 				}
@@ -183,7 +185,7 @@ func TestDeadlineOutsideOfTransactionStaysUnknown(t *testing.T) {
 			return fmt.Errorf("commit: %w", context.DeadlineExceeded)
 		})
 		if w.Code != http.StatusInternalServerError || !strings.Contains(w.Body.String(), "CommitStateUnknownException") {
-			t.Errorf("key %q: %d %s", key, w.Code, w.Body)
+			t.Errorf("updateTable with key %q returned %d %s, want 500 CommitStateUnknownException", key, w.Code, w.Body)
 		}
 	}
 }
@@ -203,6 +205,6 @@ func TestDeadlineAfterReportedBypassStaysUnknown(t *testing.T) {
 	call(s.Base().PingContext)
 	status := call(func(context.Context) error { return context.DeadlineExceeded })
 	if status != http.StatusInternalServerError {
-		t.Errorf("status %d", status)
+		t.Errorf("the timed-out request returned %d, want 500", status)
 	}
 }

@@ -21,7 +21,7 @@ func TestTransactionBeginsWithFirstUse(t *testing.T) {
 			rec, err := s.Transact(t.Context(), newClaim(), func(ctx context.Context) (store.Outcome, store.Decision, error) {
 				sqlstore.OnRollback(ctx, func() { undone++ })
 				if n := s.Base().Stats().InUse; n != 0 {
-					t.Errorf("the mutation holds %d connections before it calls DB", n)
+					t.Errorf("the mutation holds %d connections before calling DB, want 0", n)
 				}
 				mustReserve(t, s, newClaim()) // would wait forever for the only writer of SQLite
 				concurrently(8, func(int) {
@@ -36,19 +36,19 @@ func TestTransactionBeginsWithFirstUse(t *testing.T) {
 				}
 				var n int
 				if err := tx.QueryRowContext(ctx, "SELECT balance FROM account WHERE name = 'a'").Scan(&n); err != nil || n != 8 {
-					t.Errorf("Tx sees a balance of %d, error %v; want 8", n, err)
+					t.Errorf("balance seen by Tx = %d, %v; want 8", n, err)
 				}
 				return successOutcome(), decision, nil
 			})
 			if rec != nil || err != nil {
-				t.Fatalf("Transact: record %v, error %v", rec, err)
+				t.Fatalf("Transact() = %v, %v; want nil, nil", rec, err)
 			}
 			wantBalance, wantUndone := 8, 0
 			if decision == store.Reject {
 				wantBalance, wantUndone = 0, 2
 			}
 			if n := balance(t, s, "a"); n != wantBalance || undone != wantUndone {
-				t.Errorf("balance %d, %d functions of OnRollback called; want %d and %d", n, undone, wantBalance, wantUndone)
+				t.Errorf("got balance %d and %d OnRollback calls, want %d and %d", n, undone, wantBalance, wantUndone)
 			}
 		}
 	})
@@ -66,15 +66,15 @@ func TestFailedBegin(t *testing.T) {
 				s.Base().Close()
 				_, errTx := sqlstore.Tx(ctx)
 				if err := deposit(ctx, sqlstore.DB(ctx, nil), "a"); err == nil || !errors.Is(err, errTx) {
-					t.Errorf("a statement fails with %v, want the error of the begin: %v", err, errTx)
+					t.Errorf("the statement returned %v, want the error from beginning the transaction: %v", err, errTx)
 				}
 				return successOutcome(), decision, nil
 			})
 			if rec != nil || err == nil || undone != 1 {
-				t.Errorf("Transact: record %v, error %v, %d functions of OnRollback called", rec, err, undone)
+				t.Errorf("Transact() = %v, %v with %d OnRollback calls; want an error and 1 call", rec, err, undone)
 			}
 			if rec, err := open(t, dsn).Load(t.Context(), claim.Key); err != nil || rec.Final() {
-				t.Errorf("Load: %+v, %v; want only the reservation", rec, err)
+				t.Errorf("Load() = %+v, %v; want only the reservation", rec, err)
 			}
 		}
 	})
@@ -105,7 +105,7 @@ func TestBeginFailsForAMoment(t *testing.T) {
 			return successOutcome(), store.Commit, deposit(ctx, sqlstore.DB(ctx, nil), "a")
 		})
 		if rec != nil || err != nil || runs != 1 {
-			t.Errorf("Transact: record %v, error %v, %d runs; want 1 run", rec, err, runs)
+			t.Errorf("Transact() = %v, %v after %d runs; want nil, nil after 1 run", rec, err, runs)
 		}
 		if n := balance(t, s, "a"); n != 1 {
 			t.Errorf("the balance is %d, want 1", n)
@@ -128,7 +128,7 @@ func TestDBAfterTheMutation(t *testing.T) {
 			t.Fatal(err)
 		}
 		if err := deposit(ended, sqlstore.DB(ended, s.Base()), "a"); err == nil {
-			t.Error("a statement of an ended transaction succeeds")
+			t.Error("a statement succeeded after its transaction ended, want an error")
 		}
 	}
 	if n := balance(t, s, "a"); n != 0 {

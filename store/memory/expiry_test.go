@@ -39,7 +39,7 @@ func TestPurgeFollowsChangedExpiries(t *testing.T) {
 	for left := 297; left >= 0; left -= 3 {
 		now = now.Add(3 * time.Second)
 		if n, err := s.PurgeExpired(t.Context(), 10); n != 3 || err != nil || s.Len() != left {
-			t.Fatalf("purged %d (%v), and %d are left; want 3 and %d", n, err, s.Len(), left)
+			t.Fatalf("PurgeExpired() = %d, %v with %d left; want 3 with %d left", n, err, s.Len(), left)
 		}
 	}
 }

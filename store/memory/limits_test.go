@@ -53,7 +53,7 @@ func TestLimits(t *testing.T) {
 				}
 				_, err := s.Reserve(t.Context(), claim(round, test.records))
 				if !errors.Is(err, store.ErrFull) || !strings.Contains(err.Error(), test.limit) {
-					t.Fatalf("Reserve: %v, want %v with %q", err, store.ErrFull, test.limit)
+					t.Fatalf("Reserve() error = %v, want %v containing %q", err, store.ErrFull, test.limit)
 				}
 				for i := range test.records {
 					if _, err := s.Load(t.Context(), claim(round, i).Key); err != nil {
@@ -63,7 +63,7 @@ func TestLimits(t *testing.T) {
 				clock.Advance(claimOn("").Retain)
 				if round == 0 {
 					if n, err := s.PurgeExpired(t.Context(), test.records+1); n != test.records || err != nil {
-						t.Fatalf("PurgeExpired: %d, %v, want %d", n, err, test.records)
+						t.Fatalf("PurgeExpired() = %d, %v; want %d", n, err, test.records)
 					}
 				}
 			}
@@ -84,7 +84,7 @@ func TestPrincipalLimit(t *testing.T) {
 		}
 	}
 	if refused != 950 {
-		t.Errorf("%d keys were refused, want 950", refused)
+		t.Errorf("Reserve() rejected %d keys, want 950", refused)
 	}
 	for i := range 50 {
 		other := claimOn(fmt.Sprint("other key ", i))
@@ -115,11 +115,11 @@ func TestLimitUnderConcurrency(t *testing.T) {
 					continue
 				}
 				if err != nil || !got.Acquired {
-					t.Errorf("Reserve: %+v, %v", got, err)
+					t.Errorf("Reserve() = %+v, %v; want the key acquired", got, err)
 					return
 				}
 				if n := s.Len(); n > entries {
-					t.Errorf("%d records, want at most %d", n, entries)
+					t.Errorf("Len() = %d, want at most %d", n, entries)
 				}
 				if i%5 == 0 {
 					err = s.Release(t.Context(), claim.Key, claim.Token)
@@ -127,7 +127,7 @@ func TestLimitUnderConcurrency(t *testing.T) {
 					err = s.Finalize(t.Context(), claim.Key, claim.Token, successOutcome(), claim.Retain)
 				}
 				if err != nil {
-					t.Errorf("a reservation was lost: %v", err)
+					t.Errorf("Release() or Finalize() = %v, want the reservation to still be held", err)
 				}
 			}
 		})
@@ -154,7 +154,7 @@ func successOutcome() store.Outcome {
 func execute(tb testing.TB, s *memory.Store, claim store.Claim, size int) {
 	tb.Helper()
 	if got, err := s.Reserve(context.Background(), claim); err != nil || !got.Acquired {
-		tb.Fatalf("Reserve(%s): %+v, %v", claim.Key, got, err)
+		tb.Fatalf("Reserve(%s) = %+v, %v; want the key acquired", claim.Key, got, err)
 	}
 	o := successOutcome()
 	o.Payload = make([]byte, size)

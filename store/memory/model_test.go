@@ -116,7 +116,7 @@ func (m *machine) reserve(t *rapid.T) {
 		m.wantRecord(t, claim.Key, got.Existing)
 	case !m.makeSpace(claim, now):
 		if !errors.Is(err, store.ErrFull) {
-			t.Fatalf("Reserve in a full store: %+v, %v", got, err)
+			t.Fatalf("Reserve() on a full store = %+v, %v; want ErrFull", got, err)
 		}
 	default:
 		r := &modelRecord{token: claim.Token, binding: claim.Binding, retain: claim.Retain, created: now}
@@ -161,7 +161,7 @@ func (m *machine) load(t *rapid.T) {
 	record, err := m.store.Load(context.Background(), key)
 	if m.liveRecord(key, now) == nil {
 		if !errors.Is(err, store.ErrNotFound) {
-			t.Fatalf("Load of an absent key: %+v, %v", record, err)
+			t.Fatalf("Load() of a missing key = %+v, %v; want ErrNotFound", record, err)
 		}
 		return
 	}
@@ -219,7 +219,7 @@ func (m *machine) purge(t *rapid.T) {
 		want++
 	}
 	if got != want || err != nil {
-		t.Fatalf("PurgeExpired(%d): %d, %v, want %d", limit, got, err, want)
+		t.Fatalf("PurgeExpired(%d) = %d, %v; want %d", limit, got, err, want)
 	}
 }
 
@@ -227,7 +227,7 @@ func (m *machine) advance(t *rapid.T) { m.clock.Advance(drawSeconds(t, "advance"
 
 func (m *machine) checkInvariants(t *rapid.T) {
 	if got := m.store.Len(); got != len(m.records) || got > m.capacity {
-		t.Fatalf("Len is %d, want %d, at most %d", got, len(m.records), m.capacity)
+		t.Fatalf("Len() = %d, want %d and at most %d", got, len(m.records), m.capacity)
 	}
 }
 
@@ -254,14 +254,14 @@ func (m *machine) reservedBy(key string, token store.Token) bool {
 
 func (m *machine) wantReservation(t *rapid.T, got store.Reservation, err error, want store.Reservation) {
 	if err != nil || got.Acquired != want.Acquired || got.TakenOver != want.TakenOver {
-		t.Fatalf("Reserve: %+v, %v, want %+v", got, err, want)
+		t.Fatalf("Reserve() = %+v, %v; want %+v", got, err, want)
 	}
 }
 
 // wantHeld checks the error of a call with a token. holds is true if the token holds the key.
 func (m *machine) wantHeld(t *rapid.T, call string, err error, holds bool) {
 	if holds && err != nil || !holds && !errors.Is(err, store.ErrLeaseLost) {
-		t.Fatalf("%s: %v, the token holds the key: %t", call, err, holds)
+		t.Fatalf("%s = %v; want nil if the token holds the key (%t), else ErrLeaseLost", call, err, holds)
 	}
 }
 
@@ -277,6 +277,6 @@ func (m *machine) wantRecord(t *rapid.T, key string, record *store.Record) {
 	want := *m.records[key]
 	want.retain = 0
 	if got != want {
-		t.Fatalf("record of %s: %+v, want %+v", key, got, want)
+		t.Fatalf("record for %s = %+v, want %+v", key, got, want)
 	}
 }

@@ -44,7 +44,7 @@ func TestNegativeLimits(t *testing.T) {
 	t.Parallel()
 	for _, options := range []memory.Options{{MaxEntries: -1}, {MaxBytes: -1}} {
 		if _, err := memory.New(options); err == nil {
-			t.Errorf("New accepts %+v", options)
+			t.Errorf("New(%+v) succeeded, want an error", options)
 		}
 	}
 }
@@ -56,18 +56,18 @@ func TestClockIsSetBack(t *testing.T) {
 	s := open(t, memory.Options{Clock: clock.Now})
 	execute(t, s, claimOn("final"), 2)
 	if got, err := s.Reserve(t.Context(), claimOn("running")); err != nil || !got.Acquired {
-		t.Fatalf("Reserve: %+v, %v", got, err)
+		t.Fatalf("Reserve() = %+v, %v; want the key acquired", got, err)
 	}
 	clock.Advance(-90 * time.Second)
 	for _, key := range []string{"final", "running"} {
 		claim := claimOn(key)
 		claim.Token = store.NewToken()
 		if got, err := s.Reserve(t.Context(), claim); err != nil || got.Existing == nil {
-			t.Fatalf("Reserve(%s): %+v, %v", key, got, err)
+			t.Fatalf("Reserve(%s) = %+v, %v; want the existing record", key, got, err)
 		}
 	}
 	if n, err := s.PurgeExpired(t.Context(), 10); n != 0 || err != nil {
-		t.Fatalf("PurgeExpired: %d, %v", n, err)
+		t.Fatalf("PurgeExpired() = %d, %v; want 0", n, err)
 	}
 	execute(t, s, claimOn("new"), 2)
 }

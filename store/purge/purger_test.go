@@ -74,11 +74,11 @@ func TestRoundDeletesAllExpired(t *testing.T) {
 		time.Sleep(interval + time.Second) //nolint:forbidigo // synctest's time
 	})
 	if s.records != 0 || !slices.Equal(purged[:3], []int{500, 500, 234}) {
-		t.Errorf("%d records are left after batches of %v", s.records, purged)
+		t.Errorf("%d records remain after batches of %v, want 0 after [500 500 234]", s.records, purged)
 	}
 	for i := 1; i < 3; i++ {
 		if gap := s.calls[i].Sub(s.calls[i-1]); gap < 2*s.took {
-			t.Errorf("batch %d began %v after the one before, want a pause as long as a batch", i, gap)
+			t.Errorf("batch %d began %v after the previous one, want a pause as long as a batch", i, gap)
 		}
 	}
 }
@@ -92,18 +92,18 @@ func TestInterval(t *testing.T) {
 		time.Sleep(100 * interval) //nolint:forbidigo // synctest's time
 	})
 	if first := s.calls[0].Sub(begin); first > interval {
-		t.Errorf("the first round began after %v", first)
+		t.Errorf("the first round began after %v, want at most %v", first, interval)
 	}
 	distances := map[time.Duration]bool{}
 	for i := 1; i < len(s.calls); i++ {
 		gap := s.calls[i].Sub(s.calls[i-1])
 		distances[gap] = true
 		if gap < interval*9/10 || gap > interval*11/10 {
-			t.Errorf("round %d began %v after the one before", i, gap)
+			t.Errorf("round %d began %v after the previous one, want %v ± 10%%", i, gap, interval)
 		}
 	}
 	if len(s.calls) < 90 || len(distances) < 10 {
-		t.Errorf("%d rounds with %d different distances", len(s.calls), len(distances))
+		t.Errorf("got %d rounds with %d distinct intervals, want at least 90 and 10", len(s.calls), len(distances))
 	}
 }
 
@@ -116,21 +116,21 @@ func TestContinuesAfterFailure(t *testing.T) {
 		time.Sleep(6 * interval) //nolint:forbidigo // synctest's time
 	})
 	if len(failures) < 2 || !errors.Is(failures[0], failure) {
-		t.Errorf("failures %v", failures)
+		t.Errorf("OnError received %v, want %v at least twice", failures, failure)
 	}
 	if s.records != 0 {
-		t.Errorf("%d records are left", s.records)
+		t.Errorf("%d records remain, want 0", s.records)
 	}
 }
 
 func TestStopsWhenStoreIsClosed(t *testing.T) {
 	t.Parallel()
 	s := &expiringStore{err: store.ErrClosed}
-	run(t, s, purge.Options{OnError: func(err error) { t.Error(err) }}, func(time.Time) {
+	run(t, s, purge.Options{OnError: func(err error) { t.Errorf("unexpected call to OnError: %v", err) }}, func(time.Time) {
 		time.Sleep(10 * interval) //nolint:forbidigo // synctest's time
 	})
 	if len(s.calls) != 1 {
-		t.Errorf("PurgeExpired of a closed store was called %d times", len(s.calls))
+		t.Errorf("PurgeExpired() was called %d times on a closed store, want 1", len(s.calls))
 	}
 }
 
@@ -138,11 +138,11 @@ func TestStopsWhenStoreIsClosed(t *testing.T) {
 func TestCancelDuringBatch(t *testing.T) {
 	t.Parallel()
 	s := &expiringStore{records: 10, took: time.Hour}
-	run(t, s, purge.Options{OnError: func(err error) { t.Error(err) }}, func(time.Time) {
+	run(t, s, purge.Options{OnError: func(err error) { t.Errorf("unexpected call to OnError: %v", err) }}, func(time.Time) {
 		time.Sleep(interval + time.Second) //nolint:forbidigo // synctest's time
 	})
 	if len(s.calls) != 1 || s.records != 10 {
-		t.Errorf("%d calls, %d records are left", len(s.calls), s.records)
+		t.Errorf("got %d PurgeExpired calls with %d records left, want 1 and 10", len(s.calls), s.records)
 	}
 }
 
@@ -150,7 +150,7 @@ func TestInvalidInterval(t *testing.T) {
 	t.Parallel()
 	for _, d := range []time.Duration{0, -time.Second} {
 		if _, err := purge.New(&expiringStore{}, d, purge.Options{}); err == nil {
-			t.Errorf("New accepts an interval of %v", d)
+			t.Errorf("New() with interval %v succeeded, want an error", d)
 		}
 	}
 }

@@ -19,13 +19,15 @@ func TestMySQLConfig(t *testing.T) {
 	} {
 		config, err := sqlstore.MySQLConfig(dsn)
 		if err != nil {
-			t.Fatalf("%s: %v", dsn, err)
+			t.Fatalf("MySQLConfig(%q) failed: %v", dsn, err)
 		}
 		if config.User != "us@er" || config.Passwd != "p/w:" || config.Addr != "db.example:3307" || config.DBName != "cat" {
-			t.Errorf("%s: user %q, password %q, address %q, database %q", dsn, config.User, config.Passwd, config.Addr, config.DBName)
+			t.Errorf("MySQLConfig(%q): user, password, address, database = %q, %q, %q, %q; want us@er, p/w:, db.example:3307, cat",
+				dsn, config.User, config.Passwd, config.Addr, config.DBName)
 		}
 		if config.ReadTimeout != 7*time.Second || config.Timeout == 0 || config.WriteTimeout == 0 {
-			t.Errorf("%s: timeouts %v, %v, %v", dsn, config.Timeout, config.ReadTimeout, config.WriteTimeout)
+			t.Errorf("MySQLConfig(%q): dial, read, write timeouts = %v, %v, %v; want nonzero, 7s, nonzero",
+				dsn, config.Timeout, config.ReadTimeout, config.WriteTimeout)
 		}
 	}
 }
@@ -58,7 +60,7 @@ func TestSQLiteName(t *testing.T) {
 	} {
 		name, err := sqlstore.SQLiteName(c.dsn, c.readOnly)
 		if err != nil {
-			t.Fatalf("%s: %v", c.dsn, err)
+			t.Fatalf("SQLiteName(%q) failed: %v", c.dsn, err)
 		}
 		path, query, _ := strings.Cut(name, "?")
 		query, err = url.QueryUnescape(query)
@@ -66,16 +68,16 @@ func TestSQLiteName(t *testing.T) {
 			t.Fatal(err)
 		}
 		if path != c.path {
-			t.Errorf("%s: path %q, want %q", c.dsn, path, c.path)
+			t.Errorf("SQLiteName(%q): path = %q, want %q", c.dsn, path, c.path)
 		}
 		for _, want := range c.has {
 			if !strings.Contains(query, want) {
-				t.Errorf("%s: no %q in %q", c.dsn, want, query)
+				t.Errorf("SQLiteName(%q): query = %q, want it to contain %q", c.dsn, query, want)
 			}
 		}
 		for _, no := range c.hasNot {
 			if strings.Contains(query, no) {
-				t.Errorf("%s: %q in %q", c.dsn, no, query)
+				t.Errorf("SQLiteName(%q): query = %q, want it not to contain %q", c.dsn, query, no)
 			}
 		}
 	}
@@ -89,12 +91,12 @@ func TestDatabaseOf(t *testing.T) {
 		"sqlite:x.db": "sqlite", "sqlite:/x.db?mode=ro": "sqlite", "file:x.db": "sqlite", ":memory:": "sqlite", "file::memory:": "sqlite",
 	} {
 		if got, err := sqlstore.DatabaseOf(dsn); got != want || err != nil {
-			t.Errorf("%q: %q, %v", dsn, got, err)
+			t.Errorf("DatabaseOf(%q) = %q, %v; want %q", dsn, got, err, want)
 		}
 	}
 	for _, dsn := range []string{"", "x", "x.db", "oracle://u:p@h/d", "oracle:x", "sqlite:", "sqlite", "file:?mode=ro", ":memory:?x=y", "Postgres://h/d"} {
 		if got, err := sqlstore.DatabaseOf(dsn); got != "" || !errors.As(err, new(*sqlstore.DSNError)) {
-			t.Errorf("%q: %q, %v", dsn, got, err)
+			t.Errorf("DatabaseOf(%q) = %q, %v; want a DSNError", dsn, got, err)
 		}
 	}
 }
@@ -108,7 +110,7 @@ func TestMySQLParametersOfOtherClients(t *testing.T) {
 		for _, dsn := range []string{"mysql://u@127.0.0.1/c?", "u@tcp(127.0.0.1)/c?"} {
 			config, err := sqlstore.MySQLConfig(dsn + query)
 			if err != nil || config.TLSConfig != want || len(config.Params) != 1 {
-				t.Errorf("%s: got %+v, %v", dsn+query, config, err)
+				t.Errorf("MySQLConfig(%q) = %+v, %v; want TLSConfig %q and one parameter", dsn+query, config, err, want)
 			}
 		}
 	}
@@ -116,12 +118,12 @@ func TestMySQLParametersOfOtherClients(t *testing.T) {
 		name, _, _ := strings.Cut(query, "=")
 		_, err := sqlstore.OpenDB(t.Context(), "mysql://u@127.0.0.1/c?"+query, sqlstore.Options{})
 		if _, ok := errors.AsType[*sqlstore.DSNError](err); !ok || !strings.Contains(err.Error(), `"`+name+`"`) {
-			t.Errorf("%s: got %v", query, err)
+			t.Errorf("OpenDB() with %s: got error %v, want a DSNError that names %q", query, err, name)
 		}
 	}
 	// The password has a question mark, so its end looks like a parameter.
 	_, err := sqlstore.OpenDB(t.Context(), "mysql://u:12?my-s3cret=@127.0.0.1/c", sqlstore.Options{})
 	if err == nil || strings.Contains(err.Error(), "s3cret") {
-		t.Errorf("got %v", err)
+		t.Errorf("OpenDB() error = %v, want an error that omits the password", err)
 	}
 }

@@ -9,7 +9,7 @@ import (
 
 // forbiddenMutation is a mutation that must not run.
 func (t *tester) forbiddenMutation(context.Context) (store.Outcome, store.Decision, error) {
-	t.Error("the mutation runs although a record holds the key")
+	t.Error("the mutation ran although a record holds the key")
 	return store.Outcome{}, store.Abort, nil
 }
 
@@ -23,7 +23,7 @@ var exclusiveTests = []test{
 					record, err := s.(store.Transactional).Transact(t.ctx, other, t.forbiddenMutation)
 					isFirstAttempt := record != nil && record.Token == claim.Token
 					if err != nil || !isFirstAttempt || record.Final() != final {
-						t.Errorf("Transact: record %+v, error %v, want the record of the first attempt", record, err)
+						t.Errorf("Transact() = %+v, %v; want the first attempt's record", record, err)
 					}
 				}
 			}
@@ -41,7 +41,7 @@ var exclusiveTests = []test{
 				return errors.Join(t.Counter.Add(ctx, string(claim.Token)), failure)
 			})
 			if !errors.Is(err, failure) {
-				t.Errorf("RunInTransaction: error %v, want %v", err, failure)
+				t.Errorf("RunInTransaction() = %v, want %v", err, failure)
 			}
 			t.wantRows(claim, rows)
 		}

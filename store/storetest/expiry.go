@@ -122,7 +122,7 @@ var purgeTests = []test{
 				}
 				n, err := stores[i%len(stores)].PurgeExpired(t.ctx, limit)
 				if err != nil || n > limit {
-					t.Errorf("PurgeExpired(%d): %d, %v", limit, n, err)
+					t.Errorf("PurgeExpired(%d) = %d, %v; want at most the limit and no error", limit, n, err)
 				}
 				purged.Add(int64(n))
 			}

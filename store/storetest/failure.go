@@ -148,12 +148,12 @@ var stallTests = []test{
 				start := time.Now()
 				err := c.run(ctx, t.Store)
 				if ctx.Err() == nil {
-					t.Fatalf("%s returned %v although the database was blocked", c.name, err)
+					t.Fatalf("%s returned %v while the database was blocked, want it to wait for its context", c.name, err)
 				}
 				t.wantErr(c.name, err, ctx.Err())
 				// The limit is below a driver's own timeouts.
 				if took := time.Since(start); took > 20*time.Second {
-					t.Errorf("%s returned after %v", c.name, took)
+					t.Errorf("%s returned after %v, want at most 20s", c.name, took)
 				}
 				cancel()
 			}
@@ -171,7 +171,7 @@ var stallTests = []test{
 		}()
 		select {
 		case err := <-result:
-			t.Errorf("Reserve returned %v although the database was blocked", err)
+			t.Errorf("Reserve returned %v while the database was blocked, want it to wait", err)
 			result <- err
 		case <-time.After(100 * time.Millisecond):
 		}
@@ -238,13 +238,13 @@ var outageTests = []test{
 			err := c.run(ctx, t.Store)
 			cancel()
 			if err == nil {
-				t.Errorf("%s succeeded during an outage", c.name)
+				t.Errorf("%s succeeded during an outage, want an error", c.name)
 			}
 			for _, known := range []error{
 				store.ErrNotFound, store.ErrLeaseLost, store.ErrFull, store.ErrCorrupt, store.ErrUnknownOutcome, store.ErrClosed,
 			} {
 				if errors.Is(err, known) {
-					t.Errorf("%s: error %v matches %v", c.name, err, known)
+					t.Errorf("%s returned %v during an outage, want an error that does not match %v", c.name, err, known)
 				}
 			}
 		})
@@ -267,7 +267,8 @@ var outageTests = []test{
 			err := c.run(watched, t.Store)
 			hidesDeadline := watched.endSeen.Load() && !errors.Is(err, context.DeadlineExceeded)
 			if err == nil || hidesDeadline {
-				t.Errorf("%s: error %v, context %v", c.name, err, ctx.Err())
+				t.Errorf("%s returned %v with context error %v; want an error, matching the context's if the store saw it",
+					c.name, err, ctx.Err())
 			}
 			cancel()
 		}
@@ -282,7 +283,7 @@ var outageTests = []test{
 		select {
 		case <-closed:
 		case <-time.After(waitLimit):
-			t.Fatal("Close hangs during an outage")
+			t.Fatal("Close did not return during an outage")
 		}
 		_, err := t.Store.Load(t.ctx, newClaim().Key)
 		t.wantErr("Load", err, store.ErrClosed)

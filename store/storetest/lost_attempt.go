@@ -39,7 +39,7 @@ var lostAttemptTests = []test{
 			retry.NoTakeover = false
 			t.takeOver(retry)
 		case !got.TakenOver:
-			t.Fatal("Reserve: acquired the key of a lost attempt, but TakenOver is false")
+			t.Fatal("Reserve() acquired a lost attempt's key with TakenOver = false, want true")
 		}
 		t.wantHeld(retry)
 		t.wantLeaseLost(lost)
@@ -52,7 +52,7 @@ var lostAttemptTests = []test{
 		// safe.
 		switch got := t.auditOfLostAttempt(longEvidence); {
 		case !strings.HasPrefix(longEvidence, got):
-			t.Errorf("Audit is %q, want %q", got, longEvidence)
+			t.Errorf("Audit is %q, want %q or a prefix of it", got, longEvidence)
 		case got != longEvidence:
 			t.Logf("the store keeps only %d of the %d bytes of Audit, so more retries get \"state unknown\"", len(got), len(longEvidence))
 		}
@@ -84,10 +84,10 @@ func (t *tester) checkLostAttempt(lost store.Claim, before, record *store.Record
 	t.Helper()
 	t.checkReservation(lost, record)
 	if !record.LeaseExpired {
-		t.Fatal("the reservation of a lost attempt has no LeaseExpired")
+		t.Fatal("LeaseExpired = false for a lost attempt's reservation, want true")
 	}
 	if !record.CreatedAt.Equal(before.CreatedAt) || !record.LeaseExpiresAt.Equal(before.LeaseExpiresAt) {
-		t.Fatalf("got record %+v, want the times of %+v", record, before)
+		t.Fatalf("got record %+v, want the CreatedAt and LeaseExpiresAt of %+v", record, before)
 	}
 }
 
@@ -104,7 +104,7 @@ func (t *tester) auditOfLostAttempt(audit string) string {
 	retry := newAttempt(claim)
 	retry.NoTakeover = true
 	if record := t.reserve(retry).Existing; record != nil && record.Audit != loaded {
-		t.Fatalf("Reserve returns the Audit %q, but Load returns %q", record.Audit, loaded)
+		t.Fatalf("Reserve() returned Audit %q, want %q as returned by Load()", record.Audit, loaded)
 	}
 	return loaded
 }

@@ -90,7 +90,7 @@ func Run(t *testing.T, factory Factory) {
 	t.Helper()
 	instance := factory(t)
 	if instance.Store == nil {
-		t.Fatal("storetest: the Instance has no Store")
+		t.Fatal("storetest: Instance.Store is nil")
 	}
 	runAll(t, factory, "Reserve", reserveTests)
 	runAll(t, factory, "Lease", leaseTests)
@@ -120,7 +120,7 @@ func RunTransactional(t *testing.T, factory Factory) {
 	t.Helper()
 	instance := factory(t)
 	if _, ok := instance.Store.(store.Transactional); !ok || instance.Counter == nil {
-		t.Fatalf("storetest: RunTransactional needs a Counter and a store.Transactional, not a %T", instance.Store)
+		t.Fatalf("storetest: RunTransactional requires a Counter and a store.Transactional, got %T", instance.Store)
 	}
 	runAll(t, factory, "Transact", transactTests)
 	runAll(t, factory, "Existing", existingTests)

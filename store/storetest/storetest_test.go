@@ -34,7 +34,7 @@ func TestBrokenStores(t *testing.T) {
 			cmd.Env = append(os.Environ(), brokenVariable+"="+name)
 			output, err := cmd.CombinedOutput()
 			if err == nil || !strings.Contains(string(output), "--- FAIL: TestReference/"+name) {
-				t.Fatalf("the test does not fail (%v):\n%s", err, output)
+				t.Fatalf("the suite returned %v on a broken store, want subtest %q to fail:\n%s", err, name, output)
 			}
 		})
 	}

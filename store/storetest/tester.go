@@ -100,7 +100,7 @@ func (t *tester) reserve(claim store.Claim) store.Reservation {
 	hasOneResult := got.Acquired == (got.Existing == nil)
 	isFalseTakeover := got.TakenOver && !got.Acquired
 	if !hasOneResult || isFalseTakeover {
-		t.Fatalf("Reserve: contradictory result %+v", got)
+		t.Fatalf("Reserve() = %+v, want exactly one of Acquired and Existing, and TakenOver only with Acquired", got)
 	}
 	return got
 }
@@ -109,7 +109,7 @@ func (t *tester) reserve(claim store.Claim) store.Reservation {
 func (t *tester) acquire(claim store.Claim) {
 	t.Helper()
 	if got := t.reserve(claim); !got.Acquired || got.TakenOver {
-		t.Fatalf("Reserve: %+v, want a new reservation", got)
+		t.Fatalf("Reserve() = %+v, want a new reservation", got)
 	}
 }
 
@@ -117,7 +117,7 @@ func (t *tester) acquire(claim store.Claim) {
 func (t *tester) takeOver(claim store.Claim) {
 	t.Helper()
 	if got := t.reserve(claim); !got.TakenOver {
-		t.Fatalf("Reserve: %+v, want a takeover", got)
+		t.Fatalf("Reserve() = %+v, want a takeover", got)
 	}
 }
 
@@ -127,7 +127,7 @@ func (t *tester) existingRecord(claim store.Claim) *store.Record {
 	t.Helper()
 	got := t.reserve(claim)
 	if got.Acquired {
-		t.Fatalf("Reserve: acquired a key that is held (TakenOver: %t)", got.TakenOver)
+		t.Fatalf("Reserve() acquired a held key (TakenOver: %t), want the existing record", got.TakenOver)
 	}
 	return got.Existing
 }
@@ -157,7 +157,7 @@ func (t *tester) renew(claim store.Claim, lease time.Duration) {
 func (t *tester) purge(want, limit int) {
 	t.Helper()
 	if n, err := t.Store.PurgeExpired(t.ctx, limit); n != want || err != nil {
-		t.Fatalf("PurgeExpired(%d): %d, %v; want %d", limit, n, err, want)
+		t.Fatalf("PurgeExpired(%d) = %d, %v; want %d", limit, n, err, want)
 	}
 }
 
@@ -173,7 +173,7 @@ func (t *tester) load(key string) *store.Record {
 func (t *tester) wantAbsent(key string) {
 	t.Helper()
 	if record, err := t.Store.Load(t.ctx, key); !errors.Is(err, store.ErrNotFound) {
-		t.Fatalf("Load: record %+v, error %v, want %v", record, err, store.ErrNotFound)
+		t.Fatalf("Load() = %+v, %v; want %v", record, err, store.ErrNotFound)
 	}
 }
 
@@ -213,7 +213,7 @@ func (t *tester) checkFinal(claim store.Claim, outcome store.Outcome, record *st
 	t.checkClaim(claim, record)
 	// A diff of large payloads would take minutes.
 	if !bytes.Equal(outcome.Payload, record.Outcome.Payload) {
-		t.Fatalf("got a payload of %d bytes that differs from the stored payload of %d bytes",
+		t.Fatalf("got a %d-byte payload that differs from the %d-byte payload that was stored",
 			len(record.Outcome.Payload), len(outcome.Payload))
 	}
 	got := *record.Outcome
@@ -238,7 +238,7 @@ func (t *tester) checkClaim(claim store.Claim, record *store.Record) {
 func (t *tester) wantErr(call string, err, target error) {
 	t.Helper()
 	if !errors.Is(err, target) {
-		t.Fatalf("%s: error %v, want %v", call, err, target)
+		t.Fatalf("%s: got error %v, want %v", call, err, target)
 	}
 }
 
@@ -303,7 +303,7 @@ func (t *tester) waitFor(what string, condition func() bool) {
 	t.Helper()
 	for deadline := time.Now().Add(waitLimit); !condition(); {
 		if time.Now().After(deadline) {
-			t.Fatalf("gave up waiting for %s", what)
+			t.Fatalf("timed out waiting for %s", what)
 		}
 		<-time.After(5 * time.Millisecond)
 	}
@@ -340,7 +340,7 @@ func (t *tester) reserveAndFinalize(s store.Store, claim store.Claim) error {
 		return err
 	}
 	if !got.Acquired || got.TakenOver {
-		t.Errorf("Reserve: %+v for a new key", got)
+		t.Errorf("Reserve() of a new key = %+v, want it acquired without a takeover", got)
 	}
 	return s.Finalize(t.ctx, claim.Key, claim.Token, successOutcome(), claim.Retain)
 }

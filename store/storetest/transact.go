@@ -32,7 +32,7 @@ func (t *tester) transact(claim store.Claim, mutation store.Mutation) *store.Rec
 func (t *tester) apply(claim store.Claim, mutation store.Mutation) {
 	t.Helper()
 	if record := t.transact(claim, mutation); record != nil {
-		t.Fatalf("Transact: another record holds the key: %+v", record)
+		t.Fatalf("Transact() = %+v, want nil: no other record should hold the key", record)
 	}
 }
 
@@ -40,7 +40,7 @@ func (t *tester) apply(claim store.Claim, mutation store.Mutation) {
 func (t *tester) wantRows(claim store.Claim, want int) {
 	t.Helper()
 	if n, err := t.Counter.Count(t.ctx, string(claim.Token)); n != want || err != nil {
-		t.Fatalf("the backend has %d rows, error %v, want %d", n, err, want)
+		t.Fatalf("Count() = %d, %v; want %d rows in the backend", n, err, want)
 	}
 }
 
@@ -81,7 +81,7 @@ var transactTests = []test{
 		t.apply(claim, func(ctx context.Context) (store.Outcome, store.Decision, error) {
 			outcome, decision, err := add(ctx)
 			if n, errCount := t.Counter.Count(ctx, string(claim.Token)); n != 1 || errCount != nil {
-				t.Errorf("the mutation reads %d of its rows, error %v, want 1", n, errCount)
+				t.Errorf("Count() inside the mutation = %d, %v; want 1", n, errCount)
 			}
 			return outcome, decision, err
 		})
@@ -108,14 +108,15 @@ var transactTests = []test{
 			for i := range claims {
 				isAppliedTwice := records[i] == nil && applied >= 0
 				if errs[i] != nil || isAppliedTwice {
-					t.Fatalf("Transact: error %v, or a second request was applied", errs[i])
+					t.Fatalf("concurrent Transact() returned error %v (applied twice: %t), want no error and one request applied",
+						errs[i], isAppliedTwice)
 				}
 				if records[i] == nil {
 					applied = i
 				}
 			}
 			if applied < 0 {
-				t.Fatal("no request was applied")
+				t.Fatal("no request was applied, want exactly one")
 			}
 			for i := range claims {
 				if i == applied && decision == store.Commit {
@@ -145,7 +146,7 @@ var transactTests = []test{
 				mutation := t.mutationWithRow(claim, successOutcome(), store.Commit)
 				record, err := t.Store.(store.Transactional).Transact(t.ctx, claim, mutation)
 				if err != nil || record != nil {
-					t.Errorf("Transact: record %v, error %v", record, err)
+					t.Errorf("Transact() = %v, %v; want nil, nil", record, err)
 				}
 			}
 		})
@@ -206,7 +207,7 @@ var existingTests = []test{
 			record := t.transact(retry, t.mutationWithRow(retry, conflictOutcome(), store.Reject))
 			t.checkReservation(lost, record)
 			if !record.LeaseExpired {
-				t.Error("Transact: LeaseExpired is false")
+				t.Error("Transact() returned a record with LeaseExpired = false, want true")
 			}
 			t.wantRows(retry, 0)
 			t.apply(retry, t.mutationWithRow(retry, conflictOutcome(), store.Abort))
@@ -271,7 +272,7 @@ var failureTests = []test{
 					return outcome, decision, errBackend
 				})
 			if err != errBackend || record != nil { //nolint:errorlint // must not be wrapped
-				t.Fatalf("Transact: record %+v, error %v, want %v", record, err, errBackend)
+				t.Fatalf("Transact() = %+v, %v; want nil, %v", record, err, errBackend)
 			}
 			t.wantNoEffect(claim)
 		}
@@ -282,7 +283,7 @@ var failureTests = []test{
 		func() {
 			defer func() {
 				if r := recover(); r != errBackend { //nolint:errorlint // the value of the panic
-					t.Errorf("Transact: panic %v, want %v", r, errBackend)
+					t.Errorf("Transact() panicked with %v, want %v", r, errBackend)
 				}
 			}()
 			_, err := t.Store.(store.Transactional).Transact(t.ctx, claim,
@@ -292,7 +293,7 @@ var failureTests = []test{
 					}
 					panic(errBackend)
 				})
-			t.Errorf("Transact: returned %v, want a panic", err)
+			t.Errorf("Transact() returned %v, want a panic", err)
 		}()
 		t.wantNoEffect(claim)
 	}},
@@ -313,7 +314,7 @@ var failureTests = []test{
 					})
 				t.wantErr("Transact", err, context.Canceled)
 				if record != nil {
-					t.Fatalf("Transact: record %+v with an error", record)
+					t.Fatalf("Transact() returned record %+v along with an error, want nil", record)
 				}
 				t.wantNoEffect(claim)
 			}
@@ -325,7 +326,7 @@ var failureTests = []test{
 		}
 		_, err := t.Store.(store.Transactional).Transact(t.ctx, newClaim(),
 			func(context.Context) (store.Outcome, store.Decision, error) {
-				t.Error("the mutation runs")
+				t.Error("Transact() ran the mutation on a closed store")
 				return store.Outcome{}, store.Abort, nil
 			})
 		t.wantErr("Transact", err, store.ErrClosed)

@@ -24,7 +24,7 @@ func TestErrorTypes(t *testing.T) {
 		for _, options.Password = range []string{"", "wrong"} {
 			_, err := open(t, dsn, options).Exec("SELECT 1/0")
 			if errors.As(err, new(*pgconn.PgError)) != options.Pgx || errors.As(err, new(pgdriver.Error)) == options.Pgx {
-				t.Errorf("%T", err)
+				t.Errorf("Exec() with Pgx = %t returned a %T, want that driver's error type", options.Pgx, err)
 			}
 		}
 	})
@@ -52,7 +52,7 @@ func TestStatementCacheAndPgBouncer(t *testing.T) {
 				fillPool(db, 3)
 				for range 6 {
 					if got := evaluate(db, "$1::text", "a"); got != "a" {
-						t.Fatal(got)
+						t.Fatalf(`SELECT $1::text = %q, want "a"`, got)
 					}
 				}
 				if got := evaluate(db, "count(*) FROM pg_prepared_statements"); got != map[bool]string{true: "1", false: "0"}[cached] {

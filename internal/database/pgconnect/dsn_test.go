@@ -163,7 +163,7 @@ func TestInvalidDSNs(t *testing.T) {
 	} {
 		_, err := pgconnect.NewConnector(dsn, pgconnect.Options{})
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "s3cret") {
-			t.Errorf("%s: %v", dsn, err)
+			t.Errorf("NewConnector(%q) error = %v, want one that contains %q and omits the password", dsn, err, want)
 		}
 	}
 }
@@ -174,7 +174,7 @@ func TestUnusualValidDSNs(t *testing.T) {
 		"postgres://h/c?application_name=job:1@node", "host=/cloudsql/project:region:db user=u@project.iam password=a:b@c",
 	} {
 		if _, err := pgconnect.NewConnector(dsn, pgconnect.Options{}); err != nil {
-			t.Errorf("%s: %v", dsn, err)
+			t.Errorf("NewConnector(%q) failed: %v", dsn, err)
 		}
 	}
 }

@@ -172,7 +172,7 @@ func TestPrepareWithEndedContextKeepsConnection(t *testing.T) {
 		ended, cancel := context.WithCancel(t.Context())
 		cancel()
 		if err := errorOf(conn.PrepareContext(ended, otherQuery)); !errors.Is(err, context.Canceled) {
-			t.Errorf("got %v", err)
+			t.Errorf("PrepareContext() error = %v, want context.Canceled", err)
 		}
 		if err := conn.PingContext(t.Context()); err != nil {
 			t.Error(err)

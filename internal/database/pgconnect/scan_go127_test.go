@@ -17,7 +17,7 @@ func TestScanReusesDecodedValue(t *testing.T) {
 	rows := must(db.QueryContext(t.Context(), "SELECT 'metadata'::bytea"))
 	defer rows.Close()
 	if !rows.Next() {
-		t.Fatal(rows.Err())
+		t.Fatalf("Next() = false with error %v, want a row", rows.Err())
 	}
 	var first, second retainedBytes
 	for _, dest := range []sql.Scanner{&first, &second} {

@@ -21,7 +21,7 @@ func TestSettingsBehindPgBouncer(t *testing.T) {
 	onBothDrivers(t, func(t *testing.T, options pgconnect.Options) {
 		for _, setting := range []string{"search_path=staging", "search_path=public", "options=-csearch_path%3Dstaging", "role=x", "synchronous_commit=remote_apply"} {
 			if got := evaluate(open(t, pooled+"&"+setting, options), "1"); !strings.Contains(got, "ALTER ROLE") {
-				t.Errorf("%s: %s", setting, got)
+				t.Errorf("query with %s returned %q, want an error that suggests ALTER ROLE", setting, got)
 			}
 		}
 		db := open(t, pooled+"&search_path=prod&lock_timeout=7s", options)

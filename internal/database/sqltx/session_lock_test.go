@@ -41,7 +41,7 @@ func TestTakesSessionLock(t *testing.T) {
 	} {
 		for d, isLock := range map[*sqldialect.Dialect]bool{sqldialect.Postgres: want.postgres, sqldialect.MySQL: want.mysql} {
 			if got := takesSessionLock(d, strings.ReplaceAll(query, "LOCK", lockCalls[d])); got != isLock {
-				t.Errorf("%s: %s: got %t", d.Name, query, got)
+				t.Errorf("takesSessionLock(%s, %q) = %t, want %t", d.Name, query, got, isLock)
 			}
 		}
 	}
@@ -54,7 +54,7 @@ func TestValueNeitherFakesNorHidesSessionLock(t *testing.T) {
 			text := strings.Join(rapid.SliceOf(pieces).Draw(t, "text"), "")
 			query := schema.NewQueryGen(dialect).FormatQuery("SELECT ?, ?", text, map[string]string{"json": text})
 			if takesSessionLock(d, query) || !takesSessionLock(d, query+", "+lockCalls[d]) {
-				t.Fatalf("%s: %s", d.Name, query)
+				t.Fatalf("takesSessionLock(%s, %q): want false as is, and true with a lock call appended", d.Name, query)
 			}
 		})
 	}

@@ -29,7 +29,7 @@ func TestWrappedErrors(t *testing.T) {
 	}
 	hidden := fault.Wrap(fs.ErrNotExist, fault.Unavailable, "no file %s", "f")
 	if !fault.Is(hidden, fault.Unavailable) || !errors.Is(hidden, fs.ErrNotExist) || hidden.Error() != "no file f" {
-		t.Errorf("got %v", hidden)
+		t.Errorf(`Wrap() = %v, want an Unavailable fault with message "no file f" that wraps fs.ErrNotExist`, hidden)
 	}
 	if fault.Is(fs.ErrNotExist, fault.NotFound) {
 		t.Error("an error without a kind has one")

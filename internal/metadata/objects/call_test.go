@@ -26,7 +26,7 @@ func TestCallReportsTheEndOfTheCallersContext(t *testing.T) {
 		return objects.Unknown(ctx.Err())
 	})
 	if !errors.Is(err, context.Canceled) {
-		t.Errorf("got %#v", err)
+		t.Errorf("RunWithin() error = %#v, want context.Canceled", err)
 	}
 }
 
@@ -44,7 +44,7 @@ func TestDownloadReportsTheEndOfItsContext(t *testing.T) {
 			return nil, nil, objects.Unknown(ctx.Err())
 		})
 		if !errors.Is(err, context.Canceled) {
-			t.Errorf("got %#v", err)
+			t.Errorf("download error = %#v, want context.Canceled", err)
 		}
 	}
 }

@@ -41,7 +41,7 @@ func TestDuplicateMembers(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := string(object.Text()); got != `{"a":3,"b":2}` {
-		t.Errorf("got %s", got)
+		t.Errorf(`Text() = %s, want {"a":3,"b":2}`, got)
 	}
 	if got := string(rawjson.Member([]byte(`{"a":1,"b":2,"\u0061":3}`), "a")); got != "3" {
 		t.Errorf("Member: got %s", got)
@@ -57,10 +57,10 @@ func TestHalfSurrogatePair(t *testing.T) {
 	}
 	elements, err := rawjson.AsArray(object.Get("a"))
 	if err != nil || len(elements) != 2 || string(elements[1]) != `{"\udc00":1}` {
-		t.Fatalf("got %s, %v", elements, err)
+		t.Fatalf("AsArray() = %s, %v; want 2 elements with the lone surrogate intact", elements, err)
 	}
 	if got, err := rawjson.AsString(elements[0]); got != "x\ufffdy" || err != nil {
-		t.Errorf("got %q, %v", got, err)
+		t.Errorf("AsString() = %q, %v; want the lone surrogate replaced with U+FFFD", got, err)
 	}
 }
 
@@ -225,7 +225,7 @@ func TestSplitKeepsText(t *testing.T) {
 			t.Fatal(err)
 		}
 		if diff := cmp.Diff(before, after); diff != "" {
-			t.Fatal(diff)
+			t.Fatalf("Text() changed the object (-before +after):\n%s", diff)
 		}
 	})
 }

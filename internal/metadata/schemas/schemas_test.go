@@ -37,7 +37,7 @@ func TestParse(t *testing.T) {
 	}
 	for _, text := range []string{`{}`, `{"type":"list","fields":[]}`, `{"type":"struct"}`, `{"type":"struct","fields":null}`, `7`} {
 		if _, err := schemas.Parse(rawjson.Value(text)); !fault.Is(err, fault.Invalid) {
-			t.Errorf("%s: %v", text, err)
+			t.Errorf("Parse(%s) error = %v, want an Invalid fault", text, err)
 		}
 	}
 	for _, valid := range []string{
@@ -48,7 +48,7 @@ func TestParse(t *testing.T) {
 		`{"id":1,"name":"a","type":"timestamptz","required":false,"initial-default":"2025-01-01T00:00:00+00:00","doc":null}`,
 	} {
 		if _, err := schemas.Parse(schemaOf(valid)); err != nil {
-			t.Errorf("%s: %v", valid, err)
+			t.Errorf("Parse(%s) failed: %v", valid, err)
 		}
 	}
 }
@@ -115,7 +115,7 @@ func TestKey(t *testing.T) {
 		t.Error("spaces in a default value must matter")
 	}
 	if _, err := schemas.EqualityKey(rawjson.Value(`{`)); !fault.Is(err, fault.Invalid) {
-		t.Errorf("got %v", err)
+		t.Errorf("EqualityKey() of malformed JSON: got error %v, want an Invalid fault", err)
 	}
 }
 

@@ -176,7 +176,7 @@ func TestCommitWithCanceledContext(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if result, err := commit.Apply(ctx, create(t, 2), at(start), metadatatest.UUIDs()); !errors.Is(err, context.Canceled) {
-		t.Errorf("got %v, %v", result, err)
+		t.Errorf("Apply() = %v, %v; want context.Canceled", result, err)
 	}
 }
 
@@ -214,6 +214,6 @@ func TestCommitToInvalidTable(t *testing.T) {
 	base := &tables.Table{MetadataLocation: "file:/x", Metadata: []byte(`{"format-version":2}`)}
 	_, err := tryApply(base, `{"updates":[]}`)
 	if err == nil || fault.Is(err, fault.Invalid) || !strings.Contains(err.Error(), "metadata file file:/x: Invalid table metadata: missing field location") {
-		t.Errorf("got %v", err)
+		t.Errorf("Apply() error = %v, want a server-side error that names the file and the missing field", err)
 	}
 }

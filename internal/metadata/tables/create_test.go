@@ -119,7 +119,7 @@ func TestParseCreate(t *testing.T) {
 	if diff := cmp.Diff([]any{"t", "file:/w/x/", true, "v", ""}, []any{
 		request.Name, request.Location, request.Stage, request.Property("k"), request.Property("none"),
 	}); diff != "" {
-		t.Error(diff)
+		t.Errorf("parsed request mismatch (-want +got):\n%s", diff)
 	}
 }
 
@@ -133,7 +133,7 @@ func TestCreateMetadataLocation(t *testing.T) {
 	} {
 		created := build(t, `{"name":"t","schema":`+twoColumns+`,"properties":`+properties+`}`)
 		if !strings.Contains(created.MetadataLocation, want) {
-			t.Errorf("%s: %s", properties, created.MetadataLocation)
+			t.Errorf("properties %s: MetadataLocation = %q, want it to contain %q", properties, created.MetadataLocation, want)
 		}
 	}
 }

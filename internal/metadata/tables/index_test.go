@@ -96,6 +96,6 @@ func TestAssignedTextIsParsed(t *testing.T) {
 	changed := *create(t, 2)
 	changed.Metadata = metadatatest.WithSnapshots("file:/other", 1, 1)
 	if identity, err := changed.Identity(); err != nil || identity.Location != "file:/other" {
-		t.Errorf("got %v, %v", identity, err)
+		t.Errorf("Identity() = %v, %v; want location file:/other", identity, err)
 	}
 }

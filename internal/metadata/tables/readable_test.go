@@ -141,7 +141,7 @@ func TestSourceIDZero(t *testing.T) {
 		t.Fatal(err)
 	}
 	if fields, err := parts.PartitionFields(1); err != nil || len(fields) != 1 {
-		t.Errorf("got %v, %v", fields, err)
+		t.Errorf("PartitionFields(1) = %v, %v; want one field", fields, err)
 	}
 }
 

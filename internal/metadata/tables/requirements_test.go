@@ -38,7 +38,7 @@ func TestRequirements(t *testing.T) {
 		_, err := tryApply(base, `{"requirements":[`+requirement+`],"updates":[]}`)
 		if want == "" {
 			if err != nil {
-				t.Errorf("%s: %v", requirement, err)
+				t.Errorf("Apply() with requirement %s failed: %v", requirement, err)
 			}
 			continue
 		}
@@ -98,7 +98,7 @@ func TestEmptyCommit(t *testing.T) {
 	for _, body := range []string{`{}`, `{"requirements":null,"updates":null}`, `{"requirements":[],"updates":[],"identifier":null}`} {
 		result, err := tryApply(base, body)
 		if err != nil || result.Changed || result.Table != base {
-			t.Errorf("%s: %v, %v", body, result, err)
+			t.Errorf("Apply(%s) = %v, %v; want the base table unchanged", body, result, err)
 		}
 	}
 }

@@ -22,7 +22,7 @@ func TestIdentity(t *testing.T) {
 	}
 	want := &metadata.Identity{UUID: "9C12D441-03FE-4693-9A96-A0705DDF69C1", Location: "abfss://c@a.dfs.core.windows.net/t"}
 	if diff := cmp.Diff(want, identity); diff != "" {
-		t.Error(diff)
+		t.Errorf("Identity() mismatch (-want +got):\n%s", diff)
 	}
 	for _, damaged := range []string{``, `[]`, `{"format-version":"2"}`} {
 		if _, err := (&tables.Table{Metadata: []byte(damaged)}).Identity(); err == nil {
@@ -48,7 +48,7 @@ func TestInvalidFiles(t *testing.T) {
 	} {
 		_, err := tables.ParseFile("file:/x.metadata.json", []byte(text))
 		if !fault.Is(err, fault.Invalid) || !strings.Contains(err.Error(), "file:/x.metadata.json") {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: ParseFile() error = %v, want an Invalid fault that names the file", name, err)
 		}
 	}
 }
@@ -76,12 +76,12 @@ func TestMetadataFor(t *testing.T) {
 		ids = append(ids, fmt.Sprint(s.(map[string]any)["snapshot-id"]))
 	}
 	if diff := cmp.Diff([]string{"2", "5"}, ids); diff != "" {
-		t.Error(diff)
+		t.Errorf("MetadataFor() snapshot IDs mismatch (-want +got):\n%s", diff)
 	}
 	delete(before, "snapshots")
 	delete(after, "snapshots")
 	if diff := cmp.Diff(before, after); diff != "" {
-		t.Error(diff)
+		t.Errorf("MetadataFor() changed other fields (-before +after):\n%s", diff)
 	}
 	if log, _ := after["snapshot-log"].([]any); len(log) != 5 {
 		t.Errorf("the snapshot log has %d entries", len(log))
@@ -90,7 +90,7 @@ func TestMetadataFor(t *testing.T) {
 	// Old metadata without refs has the branch main.
 	old := &tables.Table{Metadata: []byte(oldest)}
 	if shown, err := old.MetadataFor(tables.ReferencedSnapshots); err != nil || string(shown) != oldest {
-		t.Errorf("%s, %v", shown, err)
+		t.Errorf("MetadataFor(ReferencedSnapshots) = %s, %v; want the metadata unchanged", shown, err)
 	}
 	for _, damaged := range []string{`[`, `{"snapshots":[{}]}`, `{"refs":{"main":{}}}`, `{"snapshots":7}`} {
 		if shown, err := (&tables.Table{Metadata: []byte(damaged)}).MetadataFor(tables.ReferencedSnapshots); err == nil {

@@ -48,7 +48,7 @@ func build(t testing.TB, body string) *tables.Table {
 func mustParse(t testing.TB, created *tables.Table) {
 	t.Helper()
 	if _, err := tables.ParseFile("result", created.Metadata); err != nil {
-		t.Fatalf("%v\n%s", err, created.Metadata)
+		t.Fatalf("ParseFile() rejected the resulting metadata: %v\n%s", err, created.Metadata)
 	}
 }
 

@@ -43,7 +43,7 @@ func TestCommitKeepsUnknownMembers(t *testing.T) {
 	delete(before, "last-updated-ms")
 	delete(after, "last-updated-ms")
 	if diff := cmp.Diff(before, after); diff != "" {
-		t.Error(diff)
+		t.Errorf("the commit changed unrelated fields (-before +after):\n%s", diff)
 	}
 	for _, exactly := range []string{
 		`"lineage": [1.000, {"deep": 9007199254740999}]`, `\u00fcnic\u00f6de`,

@@ -156,7 +156,7 @@ func TestMetadataLog(t *testing.T) {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(files[:3], result.Expired); diff != "" {
-		t.Error(diff)
+		t.Errorf("Expired mismatch (-want +got):\n%s", diff)
 	}
 	// The log keeps at least one entry.
 	created := apply(t, base, `{"action":"set-properties","updates":{"write.metadata.previous-versions-max":"0"}}`)
@@ -177,7 +177,7 @@ func TestExpiredMetadataFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff([]string{"once"}, result.Expired); diff != "" {
-		t.Error(diff)
+		t.Errorf("Expired mismatch (-want +got):\n%s", diff)
 	}
 }
 

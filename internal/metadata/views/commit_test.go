@@ -62,7 +62,7 @@ func TestPropertiesAndLocation(t *testing.T) {
 	before, after := metadatatest.Decode(t, base.Metadata), metadatatest.Decode(t, created.Metadata)
 	for _, name := range []string{"versions", "version-log", "schemas", "current-version-id", "view-uuid"} {
 		if diff := cmp.Diff(before[name], after[name]); diff != "" {
-			t.Errorf("%s: %s", name, diff)
+			t.Errorf("the commit changed %s (-before +after):\n%s", name, diff)
 		}
 	}
 	if !strings.HasPrefix(created.MetadataLocation, "new-location/metadata/00001-") {
@@ -168,14 +168,14 @@ func TestRegister(t *testing.T) {
 	}
 	want := &metadata.Identity{UUID: "FA6506C3-7681-40C8-86DC-E36561F83385", Location: "s3://b/v"}
 	if diff := cmp.Diff(want, identity); diff != "" {
-		t.Error(diff)
+		t.Errorf("Identity() mismatch (-want +got):\n%s", diff)
 	}
 	for name, text := range map[string]string{
 		"no JSON": "x", "a table": `{"table-uuid":"x"}`, "a later format": strings.Replace(newest, `"format-version": 1`, `"format-version": 2`, 1),
 		"no current": strings.Replace(newest, `"current-version-id": 3`, `"current-version-id": 4`, 1),
 	} {
 		if _, err := views.ParseFile("file:/x", []byte(text)); !fault.Is(err, fault.Invalid) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: ParseFile() error = %v, want an Invalid fault", name, err)
 		}
 	}
 }
@@ -191,7 +191,7 @@ func TestCommitKeepsUnknownMembers(t *testing.T) {
 	properties, _ := after["properties"].(map[string]any)
 	delete(properties, "new")
 	if diff := cmp.Diff(before, after); diff != "" {
-		t.Error(diff)
+		t.Errorf("the commit changed unrelated fields (-before +after):\n%s", diff)
 	}
 	created = apply(t, base, addVersion(strings.Replace(version(4, 1, "spark:select 2"), `"representations":[`, `"representations":[{"type":"plan","y":2},`, 1)), setCurrent(-1))
 	expect(t, created, `"plan"`, "versions", 1, "representations", 0, "type")

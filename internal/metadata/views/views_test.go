@@ -56,7 +56,7 @@ func build(t testing.TB, body string) *views.View {
 func mustParse(t testing.TB, created *views.View) {
 	t.Helper()
 	if _, err := views.ParseFile("result", created.Metadata); err != nil {
-		t.Fatalf("%v\n%s", err, created.Metadata)
+		t.Fatalf("ParseFile() rejected the resulting metadata: %v\n%s", err, created.Metadata)
 	}
 }
 

@@ -43,10 +43,11 @@ func TestStatementsAfterMutation(t *testing.T) {
 			return nil
 		})
 		if result == nil && (failed != 0 || err != nil || log.Len() > 0) {
-			t.Errorf("after the commit: %d statements fail, error %v, log %q", failed, err, log)
+			t.Errorf("after the commit: %d statements failed, error %v, log %q; want no failures and an empty log", failed, err, log)
 		}
 		if result != nil && (failed != 10 || err == nil || strings.Count(log.String(), "ERROR") != 1) {
-			t.Errorf("after the rollback: %d statements fail, error %v, log %q", failed, err, log)
+			t.Errorf("after the rollback: %d statements failed, error %v, log %q; want 10 failures, an error and one logged ERROR",
+				failed, err, log)
 		}
 		wantRows(t.Context(), t, pool, 20)
 	}
@@ -71,7 +72,7 @@ func TestJoinOfOtherPoolIsLogged(t *testing.T) {
 			}
 			warnings := strings.Count(log.String(), "WARN")
 			if isOwn := joined == pool; isOwn != (warnings == 0) || warnings > 1 {
-				t.Errorf("%s pool: log %q", name, log)
+				t.Errorf("%s pool: log = %q, want one warning for another pool and none for the store's own", name, log)
 			}
 		}
 	}
@@ -80,7 +81,7 @@ func TestJoinOfOtherPoolIsLogged(t *testing.T) {
 func wantCode(t *testing.T, err error, code string) {
 	t.Helper()
 	if e, ok := errors.AsType[*pgconn.PgError](err); !ok || e.Code != code {
-		t.Errorf("error %v, want the code %s", err, code)
+		t.Errorf("got error %v, want SQLSTATE %s", err, code)
 	}
 }
 
@@ -102,7 +103,7 @@ func TestEndedTransactionsHaveFirstError(t *testing.T) {
 		errCommit := third.Commit(ctx)
 		wantError(t, errCommit, pgx.ErrTxCommitRollback)
 		if strings.Contains(errCommit.Error(), missingTable) {
-			t.Errorf("the commit repeats an error that this goroutine has received: %v", errCommit)
+			t.Errorf("Commit() = %v, want it not to repeat an error that this goroutine already received", errCommit)
 		}
 		return nil
 	})

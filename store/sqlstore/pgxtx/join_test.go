@@ -16,7 +16,7 @@ var errPlanned = errors.New("planned failure")
 func wantError(t *testing.T, err, want error) {
 	t.Helper()
 	if !errors.Is(err, want) {
-		t.Errorf("error %v, want %v", err, want)
+		t.Errorf("got error %v, want %v", err, want)
 	}
 }
 
@@ -75,7 +75,7 @@ var habits = map[string]func(ctx context.Context, t *testing.T, db pgxtx.Pool) e
 			var level string
 			err := tx.QueryRow(ctx, "SHOW transaction_isolation").Scan(&level)
 			if level != "serializable" {
-				t.Errorf("level %q", level)
+				t.Errorf("transaction_isolation = %q, want serializable", level)
 			}
 			return err
 		})
@@ -121,7 +121,7 @@ func TestOwnRetriesEndAfterConflict(t *testing.T) {
 		return errors.New("too many conflicts")
 	})
 	if err != nil || tries != 2 {
-		t.Errorf("%d tries, error %v", tries, err)
+		t.Errorf("got %d tries, error %v; want 2 tries and no error", tries, err)
 	}
 	wantRows(t.Context(), t, pool, 0)
 }
@@ -133,10 +133,10 @@ func TestTransactionsThatCannotJoin(t *testing.T) {
 		var batch pgx.Batch
 		batch.BeginTx(pgx.TxOptions{})
 		if db.SendBatch(ctx, &batch).Close() == nil {
-			t.Error("a batch has begun a transaction")
+			t.Error("SendBatch() of a batch that begins a transaction succeeded, want an error")
 		}
 		if _, err := db.BeginTx(ctx, pgx.TxOptions{CommitQuery: "COMMIT"}); err == nil {
-			t.Error("BeginTx accepts a CommitQuery")
+			t.Error("BeginTx() with a CommitQuery succeeded, want an error")
 		}
 		tx := must(db.Begin(ctx))
 		useAll(ctx, db) // on a pool, these rows would survive the rollback

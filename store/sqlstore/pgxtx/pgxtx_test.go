@@ -37,7 +37,7 @@ func wantRows(ctx context.Context, t *testing.T, pool *pgxpool.Pool, want int) {
 	t.Helper()
 	var n int
 	if err := pgxtx.DB(ctx, pool).QueryRow(ctx, "SELECT count(*) FROM namespaces").Scan(&n); err != nil || n != want {
-		t.Errorf("%d rows, error %v, want %d", n, err, want)
+		t.Errorf("row count = %d, %v; want %d", n, err, want)
 	}
 }
 
@@ -49,7 +49,7 @@ func TestExample(t *testing.T) {
 		r.Header.Set("Content-Type", "application/json")
 		r.Header.Set("Idempotency-Key", "01890a5d-ac96-774b-bcce-b302099a8057")
 		if handler.ServeHTTP(w, r); w.Code != 200 {
-			t.Errorf("got %d %s", w.Code, w.Body)
+			t.Errorf("the request returned %d %s, want 200", w.Code, w.Body)
 		}
 	}
 	wantRows(t.Context(), t, pool, 1)
@@ -101,7 +101,8 @@ func TestTransaction(t *testing.T) {
 		})
 		cancel()
 		if failed := useAll(t.Context(), db); (err == nil) != (ending == "commit") || failed != 5 {
-			t.Errorf("%s: error %v; %d of 5 later statements fail", ending, err, failed)
+			t.Errorf("ending with %s: got error %v, and %d later statements failed; want success only for a commit, and 5 failures",
+				ending, err, failed)
 		}
 	}
 	wantRows(t.Context(), t, pool, 6)
@@ -116,7 +117,7 @@ func TestStoreOfOpen(t *testing.T) {
 			return pgxtx.DB(ctx, nil).QueryRow(ctx, "SELECT 1").Scan(nil)
 		})
 		if (err == nil) != usePgx {
-			t.Errorf("Pgx is %t: error %v", usePgx, err)
+			t.Errorf("RunInTransaction() with Pgx = %t returned %v, want success only with Pgx", usePgx, err)
 		}
 	}
 }

@@ -19,7 +19,7 @@ func TestOpenRows(t *testing.T) {
 		return err
 	})
 	if runs != 1 || err == nil || errors.Is(err, store.ErrUnknownOutcome) || !strings.Contains(err.Error(), "pgx.Rows") {
-		t.Errorf("%d runs, error %v", runs, err)
+		t.Errorf("got %d runs, error %v; want 1 run and a definite failure that mentions pgx.Rows", runs, err)
 	}
 	wantRows(t.Context(), t, pool, 0)
 }

@@ -85,7 +85,7 @@ func TestJoinReadsLikeItsPool(t *testing.T) {
 			want := read(t.Context(), pool)
 			err := records.RunInTransaction(t.Context(), func(ctx context.Context) error {
 				if got := read(ctx, pgxtx.Join(pool)); got != want {
-					t.Errorf("got  %s\nwant %s", got, want)
+					t.Errorf("reading through Join differs from reading through the pool:\ngot  %s\nwant %s", got, want)
 				}
 				return errPlanned
 			})
