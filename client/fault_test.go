@@ -221,7 +221,7 @@ func TestEachFault(t *testing.T) {
 }
 
 // While the first attempt is running the server responds with 409, which is retried.
-func TestFirstAttemptIsRunning(t *testing.T) {
+func TestRetriesWhileFirstAttemptRuns(t *testing.T) {
 	t.Parallel()
 	var attempts atomic.Int32
 	running, finish := make(chan struct{}), make(chan struct{})

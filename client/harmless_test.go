@@ -21,7 +21,7 @@ func jsonReply(body string) reply {
 	return reply{status: 200, header: http.Header{"Content-Type": {"application/json; charset=utf-8"}}, body: body}
 }
 
-func TestHarmlessRequestsOutlastAnOutage(t *testing.T) {
+func TestHarmlessRequestsSurviveOutage(t *testing.T) {
 	t.Parallel()
 	whole := jsonReply(`{"metadata":{}}`)
 	outage := []reply{
@@ -51,7 +51,7 @@ func TestHarmlessRequestsOutlastAnOutage(t *testing.T) {
 	}
 }
 
-func TestRepeatedConfigurationIsCached(t *testing.T) {
+func TestRetriedConfigIsCached(t *testing.T) {
 	t.Parallel()
 	transport := newTransportWith(t, resolveCommits, created)
 	transport.network.configs = []reply{{err: io.EOF}, jsonReply(`{"defa`), jsonReply(configWithKeys), htmlPage(400)}
@@ -120,7 +120,7 @@ func (n slowNetwork) RoundTrip(r *http.Request) (*http.Response, error) {
 	return jsonReply(`{}`).response(r)
 }
 
-func TestLoadMayOutlastTheAttemptTimeout(t *testing.T) {
+func TestLoadMayExceedAttemptTimeout(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		transport := newTransportWith(t, func(o *client.Options) {

@@ -47,7 +47,7 @@ func TestIdleClose(t *testing.T) {
 }
 
 // The caller's key on an unknown operation lets net/http repeat the request, also on a connection that was not idle for long.
-func TestUnknownOperationWithKeyIsSentAgain(t *testing.T) {
+func TestUnknownOperationWithKeyIsResent(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const idleTime = time.Millisecond
@@ -70,7 +70,7 @@ func TestUnknownOperationWithKeyIsSentAgain(t *testing.T) {
 type wrappedBase struct{ *http.Transport }
 
 // Only net/http's own HTTP/1 connections are replaced, and the server always gets Body.
-func TestIdleConnectionOfEachBase(t *testing.T) {
+func TestIdleConnectionsByBaseTransport(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		isHTTP2, isWrapped, isStream bool

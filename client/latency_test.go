@@ -43,7 +43,7 @@ func (n *highLatencyNetwork) install(o *client.Options) {
 var tableAfterConcurrentCommit = reply{status: 200, body: `{"metadata-location":"m","metadata":{"format-version":2,"table-uuid":"u",` +
 	`"last-updated-ms":1,"snapshots":[{"snapshot-id":8,"parent-snapshot-id":1,"sequence-number":2}]}}`}
 
-func TestDistantConflictNeedsOneLoadAndKeepsConnections(t *testing.T) {
+func TestHighLatencyConflictLoadsOnceAndReusesConnections(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := &highLatencyNetwork{}
@@ -59,7 +59,7 @@ func TestDistantConflictNeedsOneLoadAndKeepsConnections(t *testing.T) {
 	})
 }
 
-func TestDistantRepetitionByDuckDBKeepsItsKey(t *testing.T) {
+func TestHighLatencyDuckDBRetryKeepsKey(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		transport := newTransportWith(t, new(highLatencyNetwork).install,

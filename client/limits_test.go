@@ -32,7 +32,7 @@ func TestLifetime(t *testing.T) {
 }
 
 // A key can expire while the machine is suspended.
-func TestLifetimeEndsDuringPause(t *testing.T) {
+func TestKeyExpiresDuringBackoff(t *testing.T) {
 	t.Parallel()
 	transport := newTransport(t, icebergError(500, ""), created)
 	transport.clock.onWait = func(time.Duration) { transport.clock.advance(time.Hour) }

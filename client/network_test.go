@@ -44,7 +44,7 @@ func serveConnection(listener net.Listener, responses ...string) {
 
 // net/http repeats a request with a key if a reused connection breaks, and returns only the
 // second result. The first request may have been applied, even if the second is refused.
-func TestRepeatedByNetHTTP(t *testing.T) {
+func TestResentByNetHTTP(t *testing.T) {
 	t.Parallel()
 	for second, status := range map[string]int{
 		"": 0, // connection refused

@@ -13,7 +13,7 @@ import (
 )
 
 // With a spec without GET /v1/config, exactly the operations that accept a key are retried.
-func TestOwnSpec(t *testing.T) {
+func TestCustomSpec(t *testing.T) {
 	t.Parallel()
 	operations := []*runtime.Operation{
 		{ID: "update", Method: http.MethodPost, Path: "/orders/{id}", Idempotent: true, KeyHeader: "Idempotency-Key"},

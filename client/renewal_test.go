@@ -9,7 +9,7 @@ import (
 )
 
 // The token expires between two attempts. PyIceberg renews it only after a 401, and then repeats its request without a key.
-func TestRepetitionAfterANewTokenHasTheSameKey(t *testing.T) {
+func TestRetryAfterTokenRefreshKeepsKey(t *testing.T) {
 	t.Parallel()
 	const firstAppend = `{"requirements":[],"updates":[{"action":"add-snapshot","snapshot":{"snapshot-id":1,"sequence-number":1,"manifest-list":"l"}}]}`
 	for _, c := range []struct{ method, url, body string }{
@@ -42,7 +42,7 @@ func TestRepetitionAfterANewTokenHasTheSameKey(t *testing.T) {
 	}
 }
 
-func TestDDLOfDuckDBGetsAllAttemptsDuringARestart(t *testing.T) {
+func TestDuckDBDDLGetsAllAttemptsDuringRestart(t *testing.T) {
 	t.Parallel()
 	for _, outage := range []reply{{err: io.EOF}, htmlPage(502), icebergError(503, "ServiceUnavailableException", "Retry-After", "1")} {
 		transport := newTransportWith(t, resolveCommits, append(slices.Repeat([]reply{outage}, 9), created)...)

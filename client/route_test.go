@@ -90,7 +90,7 @@ func TestRoutes(t *testing.T) {
 }
 
 // If a path is ambiguous, a server whose configuration is known takes precedence.
-func TestRoutesOfKnownServer(t *testing.T) {
+func TestKnownServerRoutes(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct{ method, path, knownServer, operation string }{
 		{"DELETE", "/v1/v1/namespaces/v1/tables/v1", "http://h", "dropTable"},

@@ -53,7 +53,7 @@ func TestKeys(t *testing.T) {
 
 // A key of the caller is kept. Its lifetime starts at the time in the key, or now if that
 // time is missing or in the future.
-func TestCallersKey(t *testing.T) {
+func TestCallerSuppliedKey(t *testing.T) {
 	t.Parallel()
 	const key = "017F22E2-79B0-7CC3-98C4-DC0C0C07398F"
 	keyTime := time.UnixMilli(0x017F22E279B0)

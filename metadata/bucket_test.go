@@ -183,7 +183,7 @@ func TestRollbackDeletesOnlyAfterFailedWrite(t *testing.T) {
 	}
 }
 
-func TestDistantBucket(t *testing.T) {
+func TestHighLatencyBucket(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		ctx := t.Context()
@@ -205,7 +205,7 @@ func TestDistantBucket(t *testing.T) {
 	})
 }
 
-func TestSilentBucket(t *testing.T) {
+func TestUnresponsiveBucket(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := (&memoryBucket{delay: time.Hour}).warehouse()
@@ -241,7 +241,7 @@ func TestReplacedObjectIsRegisteredAgain(t *testing.T) {
 	}
 }
 
-func TestErrorsOfBucket(t *testing.T) {
+func TestBucketErrors(t *testing.T) {
 	t.Parallel()
 	noToken := fmt.Errorf("get credentials: %w", &fs.PathError{Op: "open", Path: "token", Err: fs.ErrNotExist})
 	for failure, want := range map[error]int{nil: 404, fs.ErrNotExist: 404, noToken: 503, io.EOF: 503} {
@@ -274,7 +274,7 @@ type codedError string
 func (e codedError) Error() string     { return string(e) }
 func (e codedError) ErrorCode() string { return string(e) }
 
-func TestConvertedErrorOfAnotherSDK(t *testing.T) {
+func TestErrorConvertedFromOtherSDK(t *testing.T) {
 	t.Parallel()
 	for meaning, want := range map[error]int{fs.ErrNotExist: 404, fs.ErrPermission: 500, io.EOF: 503} {
 		w := (&memoryBucket{failure: fmt.Errorf("%w: %w", meaning, codedError("OwnCode"))}).warehouse()
@@ -285,7 +285,7 @@ func TestConvertedErrorOfAnotherSDK(t *testing.T) {
 	}
 }
 
-func TestRefusedLocationShowsNoSecret(t *testing.T) {
+func TestRejectedLocationHidesSecrets(t *testing.T) {
 	t.Parallel()
 	w := new(memoryBucket).warehouse()
 	for location, want := range map[string]string{

@@ -47,7 +47,7 @@ func TestStorageFailures(t *testing.T) {
 }
 
 // An operator can remove a stored table's directory from the allowed ones. After a 400, a client would delete its files.
-func TestRefusedLocation(t *testing.T) {
+func TestRejectedLocation(t *testing.T) {
 	t.Parallel()
 	reader := metadata.NewReader(func(context.Context, string) (fs.File, error) {
 		return nil, runtime.Errorf(400, "", "A location must be below /w")

@@ -90,7 +90,7 @@ func (s *storedTable) maintain(ctx context.Context, n int) {
 	}
 }
 
-func TestCostOfLogSearch(t *testing.T) {
+func TestLogSearchCost(t *testing.T) {
 	t.Parallel()
 	const appends, oldestInLog, roundTrip = 60, 10, 100 * time.Millisecond
 	for format, maxReads := range map[int]int32{1: 100, 2: 7} {

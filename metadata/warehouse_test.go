@@ -39,7 +39,7 @@ func TestWarehouseWritesAndReads(t *testing.T) {
 	}
 }
 
-func TestWarehouseStaysInItsFolders(t *testing.T) {
+func TestWarehouseStaysInItsDirectories(t *testing.T) {
 	t.Parallel()
 	dir, outside := t.TempDir(), t.TempDir()
 	w := must(metadata.OpenWarehouse([]string{dir}, filepath.Join(dir, "catalog.db")))

@@ -21,7 +21,7 @@ func TestSameComparesEveryBit(t *testing.T) {
 	}
 }
 
-func TestTokensAreNew(t *testing.T) {
+func TestTokensAreUnique(t *testing.T) {
 	t.Parallel()
 	const draws = 10_000
 	seen := make(map[store.Token]bool, draws)

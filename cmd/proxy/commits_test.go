@@ -98,7 +98,7 @@ func TestLateResponse(t *testing.T) {
 }
 
 // DuckDB repeats a commit after a 500. The catalog's 409 for the repetition would delete the commit's files.
-func TestEngineRepeatsCommit(t *testing.T) {
+func TestEngineRetriesCommit(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		for _, config := range []reply{withoutKeys, withKeys} {
@@ -114,7 +114,7 @@ func TestEngineRepeatsCommit(t *testing.T) {
 	})
 }
 
-func TestRefusedCommitCanBeSentAgain(t *testing.T) {
+func TestRejectedCommitCanBeResent(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		catalog := &scriptedCatalog{config: withoutKeys, mutations: []reply{failure(401), failure(429), before}, loads: []reply{table()}}
@@ -128,7 +128,7 @@ func TestRefusedCommitCanBeSentAgain(t *testing.T) {
 }
 
 // A second run could drop a new table of the same name, or overwrite a newer value.
-func TestOtherMutationsAreNeverRepeated(t *testing.T) {
+func TestOtherMutationsAreNeverRetried(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		for _, request := range [][3]string{
@@ -182,7 +182,7 @@ func TestTransactionWithPrefixAndSeparator(t *testing.T) {
 }
 
 // A 200 would lose the rest of the commit, and a 4xx would delete the files of its applied part.
-func TestRefusalOfPartlyAppliedCommit(t *testing.T) {
+func TestPartlyAppliedCommitIsStateUnknown(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		twoAppends := strings.Replace(secondAppend, `"updates":[`, `"updates":[{"action":"add-snapshot","snapshot":`+snapshot(10, "null")+`},`, 1)
@@ -203,7 +203,7 @@ func TestRefusalOfPartlyAppliedCommit(t *testing.T) {
 }
 
 // The engine's repetition overtakes the first request, which the catalog then rejects.
-func TestRepetitionOvertakesCommit(t *testing.T) {
+func TestRetryOvertakesCommit(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		for _, refusal := range []reply{failure(409), failure(401)} {

@@ -38,7 +38,7 @@ func TestEngineStaysOnTheProxy(t *testing.T) {
 	})
 }
 
-func TestRequestForTokenIsRepeated(t *testing.T) {
+func TestTokenRequestIsRetried(t *testing.T) {
 	t.Parallel()
 	issued, refused := reply{200, `{"access_token":"t","token_type":"bearer"}`}, reply{401, `{"error":"invalid_client"}`}
 	for name, c := range map[string]struct {
@@ -99,7 +99,7 @@ func TestStorageClientsGetTheCatalogsURL(t *testing.T) {
 	})
 }
 
-func TestRefusedRequests(t *testing.T) {
+func TestRejectedRequests(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		catalog := &scriptedCatalog{config: withoutKeys, mutations: []reply{applied}}

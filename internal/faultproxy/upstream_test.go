@@ -47,7 +47,7 @@ func TestProxyIsTransparent(t *testing.T) {
 }
 
 // A client's disconnect closes the connection to the server, so no other request may use that connection.
-func TestForwardReusesNoConnection(t *testing.T) {
+func TestForwardDoesNotReuseConnections(t *testing.T) {
 	var connections atomic.Int64
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) }))
 	server.Config.ConnState = func(_ net.Conn, state http.ConnState) {

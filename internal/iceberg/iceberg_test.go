@@ -175,7 +175,7 @@ func TestObjectPaths(t *testing.T) {
 	}
 }
 
-func TestPropertiesOfRules(t *testing.T) {
+func TestRuleProperties(t *testing.T) {
 	staged := func() []byte { return []byte(`{"stage-create":true}`) }
 	const objects = "createTable createView registerTable registerView replaceView"
 	for name, c := range map[string]struct {
@@ -199,7 +199,7 @@ func TestPropertiesOfRules(t *testing.T) {
 	}
 }
 
-func TestHabitsOfEngines(t *testing.T) {
+func TestEngineQuirks(t *testing.T) {
 	habits := map[string]func(iceberg.Engine) bool{
 		"DeletesAfterAnyError":     iceberg.Engine.DeletesAfterAnyError,
 		"RepeatsWithoutKey":        iceberg.Engine.RepeatsWithoutKey,

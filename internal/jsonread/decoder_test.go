@@ -50,7 +50,7 @@ func compareDecoder(t *testing.T, text []byte) {
 	}
 }
 
-func TestDecoderErrorsNameTheMember(t *testing.T) {
+func TestDecoderErrorsNameTheField(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
 		`[]`:                `expected an object before the first field`,

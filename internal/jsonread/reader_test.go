@@ -54,7 +54,7 @@ func compare(t *testing.T, text []byte) {
 	}
 }
 
-func TestEveryChangeOfOneByte(t *testing.T) {
+func TestSingleByteMutations(t *testing.T) {
 	t.Parallel()
 	for _, sample := range samples {
 		if !jsonread.Valid([]byte(sample)) {

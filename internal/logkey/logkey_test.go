@@ -27,7 +27,7 @@ func TestText(t *testing.T) {
 	}
 }
 
-func TestEachByteIsSafeAndCanBeRestored(t *testing.T) {
+func TestEscapingIsSafeAndReversible(t *testing.T) {
 	for b := range 256 {
 		key := string([]byte{'a', byte(b), '0', '0'})
 		text := logkey.Text(key)
@@ -38,7 +38,7 @@ func TestEachByteIsSafeAndCanBeRestored(t *testing.T) {
 	}
 }
 
-func TestLongKeysAreCutAndStayDistinct(t *testing.T) {
+func TestTruncatedKeysStayDistinct(t *testing.T) {
 	longest := strings.Repeat("k", 1024)
 	if got := logkey.Text(longest); got != longest {
 		t.Errorf("a key of 1024 bytes is written as %q", got)

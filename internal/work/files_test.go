@@ -28,7 +28,7 @@ func statusOf(limit *work.Limit, body string, handle func(*http.Request) error) 
 }
 
 // A request gets 503 while others hold the memory, and succeeds after they have ended.
-func TestMemoryOfFilesAndValues(t *testing.T) {
+func TestFilesAndValuesReserveMemory(t *testing.T) {
 	t.Parallel()
 	reserve := func(sizes ...int64) func(*http.Request) error {
 		return func(r *http.Request) (err error) {

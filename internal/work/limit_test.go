@@ -94,7 +94,7 @@ type pipeWriter struct {
 func (w pipeWriter) SetReadDeadline(at time.Time) error { return w.conn.SetReadDeadline(at) }
 
 // Many clients see the 503 only if they can send their whole body.
-func TestRefusedSenderOnSlowLink(t *testing.T) {
+func TestRejectedSenderOnSlowLink(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const seconds, perSecond = 48, megabyte / 4
@@ -130,7 +130,7 @@ func TestRefusedSenderOnSlowLink(t *testing.T) {
 }
 
 // Two senders stall and fill the limit. One of them loses its place, and a quick sender gets it.
-func TestQuickSenderPassesStalledSenders(t *testing.T) {
+func TestFastSenderOvertakesStalledSenders(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		limit := work.NewLimit(megabyte)

@@ -101,7 +101,7 @@ func TestTenantLosesSessionAmongDuplicates(t *testing.T) {
 }
 
 // A function in the tenant's schema must not run with the role of the store.
-func TestRecordUsesNoFunctionOfTenant(t *testing.T) {
+func TestStoreNeverCallsTenantFunctions(t *testing.T) {
 	onApplicationDrivers(t, func(t *testing.T, admin *sqlstore.Store, newPool func() *bun.DB) {
 		_, choose := newTenant(t, admin)
 		post := newNode(t, newPool(), func(ctx context.Context, tx bun.IDB) error {
@@ -125,7 +125,7 @@ func credit(ctx context.Context, db *bun.DB, name string, amount int) error {
 	return err
 }
 
-func TestForUpdateLosesNoChange(t *testing.T) {
+func TestForUpdatePreventsLostUpdates(t *testing.T) {
 	onServers(t, func(t *testing.T, d database) {
 		s, _ := d.openMigrated(t)
 		createAccounts(t, s)

@@ -84,7 +84,7 @@ var concurrentRollbacks = map[string]struct {
 	}},
 }
 
-func TestRollbackAmongGoroutines(t *testing.T) {
+func TestRollbackWithConcurrentGoroutines(t *testing.T) {
 	onEachNotebookOf(t, databases, func(t *testing.T, plain notebook) {
 		joined := bun.NewDB(plain.joined, plain.Base().Dialect())
 		for name, test := range concurrentRollbacks {

@@ -102,7 +102,7 @@ func TestLaggingStandby(t *testing.T) {
 }
 
 // After a restart, the primary shows a commit that its synchronous standby does not have.
-func TestNoSuccessBeforeStandbyHasIt(t *testing.T) {
+func TestSuccessWaitsForReplication(t *testing.T) {
 	t.Parallel()
 	primary, standby := startWithStandby(t)
 	dsn := primary.Database(t)

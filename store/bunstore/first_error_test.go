@@ -138,7 +138,7 @@ func TestIgnoredDuplicate(t *testing.T) {
 	})
 }
 
-func TestOwnSavepointCuresAbortedTransaction(t *testing.T) {
+func TestHandlerSavepointRecoversAbortedTransaction(t *testing.T) {
 	onEachNotebook(t, func(t *testing.T, n notebook) {
 		for library, run := range n.observedRunners() {
 			// The store does not see a rollback on the plain sql.Tx.
@@ -187,7 +187,7 @@ func (n notebook) beginners() map[string]func(context.Context) (ownTx, error) {
 	}
 }
 
-func TestUndoneSavepointHasFirstError(t *testing.T) {
+func TestUndoneSavepointReturnsFirstError(t *testing.T) {
 	onEachNotebook(t, func(t *testing.T, n notebook) {
 		for library, begin := range n.beginners() {
 			err := n.RunInTransaction(t.Context(), func(ctx context.Context) error {
@@ -262,7 +262,7 @@ func TestWrappedDuplicateCausesNoFalseSuccess(t *testing.T) {
 }
 
 // Without a cause, a cancellation does not show that the handler's rejection has another reason than the lost connection.
-func TestRefusalAfterLostConnectionIsNotStored(t *testing.T) {
+func TestRejectionAfterLostConnectionIsNotStored(t *testing.T) {
 	onEachNotebookOf(t, []database{databases[0], driverNamed("pgx"), driverNamed("pq")}, func(t *testing.T, n notebook) {
 		for library, run := range n.observedRunners() {
 			_, err := n.Transact(t.Context(), newClaim(), func(ctx context.Context) (store.Outcome, store.Decision, error) {
@@ -283,7 +283,7 @@ func TestRefusalAfterLostConnectionIsNotStored(t *testing.T) {
 }
 
 // Whichever goroutine reports first, the handler sees the duplicate, and the store returns the handler's own error.
-func TestDuplicateAmongGoroutines(t *testing.T) {
+func TestDuplicateKeyWithConcurrentGoroutines(t *testing.T) {
 	onEachNotebook(t, func(t *testing.T, n notebook) {
 		mustExec(t, n.Base(), "INSERT INTO notes VALUES ('b')")
 		adders := map[string]runner{
@@ -361,7 +361,7 @@ func TestIgnoredDeadlineIsTemporary(t *testing.T) {
 	})
 }
 
-func TestConnOfJoinKeepsFirstError(t *testing.T) {
+func TestJoinedConnKeepsFirstError(t *testing.T) {
 	onEachNotebookOf(t, databases[:2], func(t *testing.T, n notebook) {
 		endless, release := n.endlessStatement(t)
 		defer release()
@@ -390,7 +390,7 @@ func isDeadline(err error) bool {
 
 func raise(code string) string { return "DO $$ BEGIN RAISE SQLSTATE '" + code + "'; END $$" }
 
-func TestFirstErrorDecidesClass(t *testing.T) {
+func TestFirstErrorDeterminesErrorClass(t *testing.T) {
 	onEachNotebookOf(t, []database{databases[0], driverNamed("pgx")}, func(t *testing.T, n notebook) {
 		const deadlock, lockTimeout, diskFull, tooManyRows = "40P01", "55P03", "53100", "21000"
 		for library, run := range n.observedRunners() {
@@ -414,7 +414,7 @@ func TestFirstErrorDecidesClass(t *testing.T) {
 }
 
 // Each refusal wraps the first error, so a loop that repeats its statement after that error must end in another way.
-func TestOwnRetryLoopEnds(t *testing.T) {
+func TestHandlerRetryLoopTerminates(t *testing.T) {
 	onEachNotebookOf(t, []database{databases[0], driverNamed("pgx")}, func(t *testing.T, n notebook) {
 		for library, run := range n.observedRunners() {
 			for code, isRetried := range map[string]func(error) bool{"40001": sqldialect.Postgres.IsTransient, "23505": n.isDuplicate} {
@@ -450,7 +450,7 @@ func (nestingNote) AfterScanRow(ctx context.Context) error {
 
 var _ bun.AfterScanRowHook = nestingNote{}
 
-func TestStatementInHookOfModel(t *testing.T) {
+func TestStatementInModelHook(t *testing.T) {
 	onEachNotebookOf(t, databases[2:], func(t *testing.T, n notebook) {
 		n.checkJoins(t, "a", func(ctx context.Context) error {
 			return bunstore.DB(ctx, nil).NewRaw("SELECT 'x' AS note").Scan(ctx, new(nestingNote))
@@ -492,7 +492,7 @@ func TestHandledErrorInNestedTransaction(t *testing.T) {
 	})
 }
 
-func TestOwnErrorOutranksOnlyUnavailableLock(t *testing.T) {
+func TestHandlerErrorOverridesOnlyLockNotAvailable(t *testing.T) {
 	onEachNotebookOf(t, databases[:1], func(t *testing.T, n notebook) {
 		errLocked := errors.New("locked")
 		for library, run := range n.observedRunners() {

@@ -179,7 +179,7 @@ func TestRenewalOnExhaustedPool(t *testing.T) {
 }
 
 // A firewall drops all packets of the connection on which heartbeats were sent. They continue on another connection.
-func TestSilentHeartbeatConnection(t *testing.T) {
+func TestUnresponsiveHeartbeatConnection(t *testing.T) {
 	onEachOf(t, []database{databases[0], databases[1], driverNamed("pgdriver"), driverNamed("pgx")}, func(t *testing.T, d database) {
 		other, dsn := d.openMigrated(t)
 		proxy, dsn := d.server(t).Proxy(t, dsn)

@@ -44,7 +44,7 @@ func TestQueryHookCanUseItsContext(t *testing.T) {
 
 // A model's hook gets this DB from its query. The test fails if a new version of bun changes the
 // details by which the store tells the pool from the transaction.
-func TestDatabaseOfQueryOutlivesTransaction(t *testing.T) {
+func TestQueryDBOutlivesTransaction(t *testing.T) {
 	onEachNotebookOf(t, databases, func(t *testing.T, plain notebook) {
 		n := plain.withLog(t)
 		var pool *bun.DB
@@ -71,7 +71,7 @@ func TestDatabaseOfQueryOutlivesTransaction(t *testing.T) {
 }
 
 // SQLite's pool has a single connection.
-func TestHooksOfCommitAndRollbackGetConnection(t *testing.T) {
+func TestCommitAndRollbackHooksGetConnection(t *testing.T) {
 	onEachNotebookOf(t, databases[2:], func(t *testing.T, n notebook) {
 		hook := afterQueryHook(func(_ context.Context, event *bun.QueryEvent) {
 			ctx, cancel := context.WithTimeout(t.Context(), longTimeout)
@@ -92,7 +92,7 @@ func TestHooksOfCommitAndRollbackGetConnection(t *testing.T) {
 }
 
 // bun calls the hooks twice for a query on a *bun.Tx, the second time during the first.
-func TestHookOfNestedStatementDoesNotWaitForTurn(t *testing.T) {
+func TestNestedStatementHookDoesNotBlock(t *testing.T) {
 	onNotebooksInBubble(t, func(t *testing.T, n notebook) {
 		hook := afterQueryHook(func(ctx context.Context, event *bun.QueryEvent) {
 			if event.Query == "DELETE FROM notes" {

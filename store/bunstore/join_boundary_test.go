@@ -120,7 +120,7 @@ func (h commitHook) AfterQuery(ctx context.Context, event *bun.QueryEvent) {
 	}
 }
 
-func TestHookOfCommitDoesNotWaitForItself(t *testing.T) {
+func TestCommitHookDoesNotDeadlock(t *testing.T) {
 	onEachNotebookOf(t, databases[2:], func(t *testing.T, n notebook) {
 		calls := 0
 		s, _ := bunstore.New(n.Base().WithQueryHook(commitHook{&calls}), bunstore.Options{})
@@ -132,7 +132,7 @@ func TestHookOfCommitDoesNotWaitForItself(t *testing.T) {
 	})
 }
 
-func TestLateStatementThatFailsIsLogged(t *testing.T) {
+func TestFailedLateStatementIsLogged(t *testing.T) {
 	onEachNotebook(t, func(t *testing.T, plain notebook) {
 		const insert = "INSERT INTO notes VALUES ('late')"
 		for library, run := range plain.statementRunners() {
@@ -167,7 +167,7 @@ func TestLateStatementThatFailsIsLogged(t *testing.T) {
 	})
 }
 
-func TestLimitOnJoinBlocksNoMutation(t *testing.T) {
+func TestJoinConnLimitDoesNotBlockMutations(t *testing.T) {
 	onEachNotebookOf(t, databases, func(t *testing.T, plain notebook) {
 		n := plain.withLog(t)
 		n.joined.SetMaxOpenConns(2)
@@ -196,7 +196,7 @@ func TestLimitOnJoinBlocksNoMutation(t *testing.T) {
 	})
 }
 
-func TestLimitOnJoinStaysForOtherStatements(t *testing.T) {
+func TestJoinConnLimitAppliesOutsideMutations(t *testing.T) {
 	onEachNotebookOf(t, databases[:1], func(t *testing.T, n notebook) {
 		n.joined.Ping() // the limit also applies to a connection that exists
 		n.joined.SetMaxOpenConns(1)
@@ -226,7 +226,7 @@ func TestLimitOnJoinStaysForOtherStatements(t *testing.T) {
 	})
 }
 
-func TestJoinOfOtherPoolIsLogged(t *testing.T) {
+func TestJoiningAnotherPoolIsLogged(t *testing.T) {
 	onEach(t, func(t *testing.T, d database) {
 		s, _ := d.openMigrated(t)
 		n := notebook{Store: s}.withLog(t)

@@ -13,7 +13,7 @@ import (
 )
 
 // Such a transaction has its own connection, so its commit would survive the rollback of the mutation.
-func TestTransactionWithoutContextIsRefused(t *testing.T) {
+func TestTransactionWithoutContextIsRejected(t *testing.T) {
 	onEachNotebook(t, func(t *testing.T, n notebook) {
 		err := n.RunInTransaction(t.Context(), func(ctx context.Context) error {
 			tx, err := n.joined.Begin()
@@ -29,7 +29,7 @@ func TestTransactionWithoutContextIsRefused(t *testing.T) {
 	})
 }
 
-func TestRollbackLosesNoStatementOfAnotherLibrary(t *testing.T) {
+func TestRollbackNeverSilentlyUndoesOtherLibraryWrites(t *testing.T) {
 	const insert = "INSERT INTO notes VALUES ('a')"
 	onEachNotebook(t, func(t *testing.T, n notebook) {
 		for library, run := range n.statementRunners() {
@@ -58,7 +58,7 @@ func TestRollbackLosesNoStatementOfAnotherLibrary(t *testing.T) {
 }
 
 // The release of the first savepoint also ends the second, so the database can no longer undo its changes.
-func TestOverlappingBunTransactionsCommitNoUndoneChange(t *testing.T) {
+func TestOverlappingBunRollbackPreventsCommit(t *testing.T) {
 	onEachNotebook(t, func(t *testing.T, n notebook) {
 		err := n.RunInTransaction(t.Context(), func(ctx context.Context) error {
 			first, errFirst := bunstore.DB(ctx, nil).BeginTx(ctx, nil)

@@ -123,7 +123,7 @@ var ownTxEndings = map[string]struct {
 	}},
 }
 
-func TestOwnTransactionJoins(t *testing.T) {
+func TestHandlerTransactionJoins(t *testing.T) {
 	onEachNotebook(t, func(t *testing.T, n notebook) {
 		joinedBun := bun.NewDB(n.joined, n.Base().Dialect())
 		for library, begin := range map[string]func(context.Context) (ownTx, error){
@@ -155,7 +155,7 @@ func TestOwnTransactionJoins(t *testing.T) {
 	})
 }
 
-func TestJoinedHabits(t *testing.T) {
+func TestJoinedPoolUsagePatterns(t *testing.T) {
 	onEachNotebook(t, func(t *testing.T, n notebook) {
 		begin := func(ctx context.Context) *sql.Tx {
 			tx, err := n.joined.BeginTx(ctx, nil)

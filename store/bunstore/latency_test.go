@@ -42,7 +42,7 @@ func lendsConnection(t *testing.T, s *sqlstore.Store) (isLent bool) {
 	return isLent
 }
 
-func TestColdDistantPoolLendsConnection(t *testing.T) {
+func TestColdHighLatencyPoolLendsConnection(t *testing.T) {
 	t.Parallel()
 	_, dsn := databases[0].openMigrated(t)
 	synctest.Test(t, func(t *testing.T) {

@@ -83,7 +83,7 @@ func TestPrintMigrations(t *testing.T) {
 }
 
 // An application can use bun's migrations with their default tables in the same database.
-func TestMigrationsOfApplication(t *testing.T) {
+func TestApplicationMigrations(t *testing.T) {
 	onEach(t, func(t *testing.T, d database) {
 		s := open(t, d.newDSN(t))
 		own := migrate.NewMigrations()

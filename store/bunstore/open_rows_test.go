@@ -132,7 +132,7 @@ func TestBufferedRowsKeepColumnsAndError(t *testing.T) {
 	})
 }
 
-func TestOpenRowsOnOwnPgdriverPoolAreLogged(t *testing.T) {
+func TestOpenRowsOnCallerPgdriverPoolAreLogged(t *testing.T) {
 	onEachNotebookOf(t, []database{driverNamed("pgdriver")}, func(t *testing.T, plain notebook) {
 		n := plain.withLog(t)
 		n.checkJoins(t, "a", func(ctx context.Context) error {

@@ -111,7 +111,7 @@ func TestSQLitePathWithSpecialCharacters(t *testing.T) {
 	}
 }
 
-func TestCloseLeavesForeignDatabaseOpen(t *testing.T) {
+func TestCloseLeavesCallerDatabaseOpen(t *testing.T) {
 	onEach(t, func(t *testing.T, d database) {
 		db, err := sqlstore.OpenDB(t.Context(), withLongLimits(d.newDSN(t)), sqlstore.Options{Logger: slog.New(slog.DiscardHandler)})
 		if err != nil {
@@ -158,7 +158,7 @@ func TestPostgresWithoutTLS(t *testing.T) {
 }
 
 // OpenDB returns when the context is done, even if the server never responds.
-func TestOpenWithoutResponse(t *testing.T) {
+func TestOpenUnresponsiveServer(t *testing.T) {
 	t.Parallel()
 	silent := testkit.Listen(t).Addr().String() // never responds
 	for _, dsn := range []string{

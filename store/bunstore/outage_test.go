@@ -15,7 +15,7 @@ import (
 )
 
 // An application's own pool does not mark connection failures, so they look like those of any service.
-func TestIsOutageOnOwnPool(t *testing.T) {
+func TestIsOutageOnCallerPool(t *testing.T) {
 	t.Parallel()
 	for _, driver := range []string{"pgx", "pg"} {
 		t.Run(driver, func(t *testing.T) {

@@ -103,7 +103,7 @@ func TestReadOnlyPostStreams(t *testing.T) {
 }
 
 // Without _txlock=immediate, a heartbeat between a read and a write would roll back every run.
-func TestSlowMutationOnOwnSQLitePool(t *testing.T) {
+func TestSlowMutationOnCallerSQLitePool(t *testing.T) {
 	t.Parallel()
 	pool, err := sql.Open("sqlite", "file:"+t.TempDir()+"/db?_pragma=journal_mode(WAL)&_pragma=busy_timeout(1000)")
 	if err != nil {

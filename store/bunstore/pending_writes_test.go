@@ -80,7 +80,7 @@ func TestPendingWritesPrecedeCommit(t *testing.T) {
 	})
 }
 
-func TestLateEndOfTransactionKeepsHandlersWrite(t *testing.T) {
+func TestLateTransactionEndKeepsHandlerWrite(t *testing.T) {
 	onNotebooksInBubble(t, func(t *testing.T, n notebook) {
 		n.runLate(t, func(ctx context.Context, db bun.IDB) []func() error {
 			tx, _ := db.BeginTx(ctx, nil)
@@ -113,7 +113,7 @@ func TestLateWriteThatBreaksTransactionIsDropped(t *testing.T) {
 }
 
 // Only a timer could end a wait of the hook and the commit for each other, and it would move the fake clock.
-func TestModelHookOfLateWriteDoesNotWaitForCommit(t *testing.T) {
+func TestLateWriteModelHookDoesNotWaitForCommit(t *testing.T) {
 	onNotebooksInBubble(t, func(t *testing.T, n notebook) {
 		start := time.Now()
 		n.runLate(t, func(ctx context.Context, db bun.IDB) []func() error {

@@ -345,7 +345,7 @@ func TestReadOnlyAfterChangeLosesRecord(t *testing.T) {
 }
 
 // The store does not override a read-only default that an administrator has set.
-func TestReadOnlyDatabaseIsNamed(t *testing.T) {
+func TestReadOnlyDatabaseErrorNamesSetting(t *testing.T) {
 	t.Parallel()
 	admin, dsn := databases[0].openMigrated(t)
 	address, _ := url.Parse(dsn)

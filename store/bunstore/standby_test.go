@@ -73,7 +73,7 @@ const (
 )
 
 // A commit that waits for the standby outlives its connection, and still counts against the pool.
-func TestAbandonedCommitsCount(t *testing.T) {
+func TestAbandonedCommitsCountAgainstPool(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("-short: the test needs a server of its own")

@@ -50,7 +50,7 @@ func runStatements(t *testing.T, s *sqlstore.Store) {
 }
 
 // The store also works with the default options of the drivers.
-func TestDatabaseOfBackend(t *testing.T) {
+func TestCallerDatabaseWithDriverDefaults(t *testing.T) {
 	onEach(t, func(t *testing.T, d database) {
 		var db *bun.DB
 		switch dsn := d.newDSN(t); d.name {
@@ -118,7 +118,7 @@ func TestRoundTrips(t *testing.T) {
 	}
 }
 
-func TestPurgeReadsNoLiveRecordsOnPostgres(t *testing.T) {
+func TestPurgeSkipsLiveRecordsOnPostgres(t *testing.T) {
 	t.Parallel()
 	s, _ := databases[0].openMigrated(t)
 	mustExec(t, s.Base(), `INSERT INTO iceberg_idempotency_key_meta (idempotency_key, operation_binding, principal_hash,

@@ -220,7 +220,7 @@ func TestSQLiteLockedByAnotherProcess(t *testing.T) {
 
 // A call of Finalize is cancelled while it waits for a lock. The caller
 // can load the record or call Finalize again.
-func TestFinalizeOfLockedRow(t *testing.T) {
+func TestFinalizeLockedRow(t *testing.T) {
 	onServers(t, func(t *testing.T, d database) {
 		s, _ := d.openMigrated(t)
 		claim := newClaim()
@@ -256,7 +256,7 @@ func TestFinalizeOfLockedRow(t *testing.T) {
 }
 
 // A key works in the same way whether the time in it is past, future or missing.
-func TestTimeWithinKey(t *testing.T) {
+func TestKeyTimestamps(t *testing.T) {
 	onEach(t, func(t *testing.T, d database) {
 		s, _ := d.openMigrated(t)
 		for name, at := range map[string]time.Time{

@@ -61,7 +61,7 @@ func TestSlowAttemptKeepsKey(t *testing.T) {
 
 // A retry takes the key from a silent node and runs like a first request. If the node continues,
 // it is rolled back.
-func TestSilentNodeLosesKey(t *testing.T) {
+func TestUnresponsiveNodeLosesKey(t *testing.T) {
 	onEach(t, func(t *testing.T, d database) {
 		for _, killed := range []bool{true, false} {
 			s, dsn := d.openMigrated(t)

@@ -176,7 +176,7 @@ func TestDeadlineInTransactionGets503(t *testing.T) {
 }
 
 // The handler has never used its transaction. It may write on its own pool, so a rollback proves nothing.
-func TestDeadlineOutsideOfTransactionStaysUnknown(t *testing.T) {
+func TestDeadlineOutsideTransactionStaysUnknown(t *testing.T) {
 	t.Parallel()
 	s, _ := databases[2].openMigrated(t)
 	guard := transactionalGuard(t, s, runtime.Config{Logger: slog.New(slog.DiscardHandler)})

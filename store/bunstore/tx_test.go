@@ -81,7 +81,7 @@ func TestFailedBegin(t *testing.T) {
 }
 
 // If the first attempt to begin a transaction fails, the store tries again within the same run.
-func TestBeginFailsForAMoment(t *testing.T) {
+func TestTransientBeginFailure(t *testing.T) {
 	onEach(t, func(t *testing.T, d database) {
 		s, dsn := d.openMigrated(t)
 		createAccounts(t, s)

@@ -101,7 +101,7 @@ func TestDatabaseOf(t *testing.T) {
 	}
 }
 
-func TestMySQLParametersOfOtherClients(t *testing.T) {
+func TestMySQLParametersFromOtherClients(t *testing.T) {
 	t.Parallel()
 	for query, want := range map[string]string{
 		"ssl-mode=REQUIRED": "skip-verify", "sslMode=verify_identity": "true", "ssl_mode=VERIFY_CA&tls=true": "true",

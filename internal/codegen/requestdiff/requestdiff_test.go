@@ -78,7 +78,7 @@ func TestCompare(t *testing.T) {
 	}
 }
 
-func TestTextOfNewVariant(t *testing.T) {
+func TestNewVariantDescription(t *testing.T) {
 	t.Parallel()
 	changed := strings.Replace(pets, "{type: boolean}", "{type: boolean}, {const: cat, title: Cat}", 1)
 	diff, err := report.CompareWithCode(analyze(t, pets), analyze(t, changed))

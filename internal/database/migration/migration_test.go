@@ -82,7 +82,7 @@ func TestConcurrentMigrations(t *testing.T) {
 }
 
 // A printed script gives up while a backup reads a table. It then records nothing, also if the client continues after the error.
-func TestPrintedScriptBesideBackup(t *testing.T) {
+func TestPrintedScriptTimesOutDuringBackup(t *testing.T) {
 	t.Parallel()
 	db, set := open(t, dsns["postgres"](t)), newMigrations()
 	var script strings.Builder

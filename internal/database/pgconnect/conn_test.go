@@ -63,7 +63,7 @@ func TestStatementCacheAndPgBouncer(t *testing.T) {
 	}
 }
 
-func TestLostResponseDoesNotRunAgain(t *testing.T) {
+func TestLostResponseDoesNotRerunStatement(t *testing.T) {
 	t.Parallel()
 	server := testdb.Postgres(t)
 	onBothDrivers(t, func(t *testing.T, options pgconnect.Options) {
@@ -106,7 +106,7 @@ func TestReadTimeout(t *testing.T) {
 
 // Callers with short deadlines get past a host that has stopped responding, with a full pool and an empty one.
 // Only the first call fails, however many idle connections the silent host has.
-func TestSilentHost(t *testing.T) {
+func TestUnresponsiveHost(t *testing.T) {
 	t.Parallel()
 	dsn := testdb.Postgres(t).Database(t)
 	onBothDrivers(t, func(t *testing.T, options pgconnect.Options) {

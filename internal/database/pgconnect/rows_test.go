@@ -163,7 +163,7 @@ func TestRawReachesPgx(t *testing.T) {
 	}
 }
 
-func TestPrepareWithEndedContextKeepsConnection(t *testing.T) {
+func TestPrepareWithCanceledContextKeepsConnection(t *testing.T) {
 	t.Parallel()
 	dsn := testdb.Postgres(t).Database(t)
 	onBothDrivers(t, func(t *testing.T, options pgconnect.Options) {

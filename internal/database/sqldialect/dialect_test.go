@@ -214,7 +214,7 @@ func TestRetry(t *testing.T) {
 	}
 }
 
-func TestCancelProvesNoRollback(t *testing.T) {
+func TestCancelDoesNotProveRollback(t *testing.T) {
 	t.Parallel()
 	db := sql.OpenDB(pgdriver.NewConnector(pgdriver.WithDSN(testdb.Postgres(t).Database(t))))
 	t.Cleanup(func() { db.Close() })

@@ -47,7 +47,7 @@ func TestTakesSessionLock(t *testing.T) {
 	}
 }
 
-func TestValueNeitherFakesNorHidesSessionLock(t *testing.T) {
+func TestSessionLockDetectionIgnoresLiterals(t *testing.T) {
 	for d, dialect := range map[*sqldialect.Dialect]schema.Dialect{sqldialect.Postgres: pgdialect.New(), sqldialect.MySQL: mysqldialect.New()} {
 		pieces := rapid.SampledFrom([]string{lockCalls[d], "'", `"`, "`", `\`, "$$", "-- ", "#", "\n", "/*", "*/", "E'", "; DO ", "é"})
 		rapid.Check(t, func(t *rapid.T) {

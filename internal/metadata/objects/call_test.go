@@ -18,7 +18,7 @@ func (endingContext) Value(any) any { return nil }
 
 func (endingContext) AfterFunc(func()) (stop func() bool) { return func() bool { return true } }
 
-func TestCallReportsTheEndOfTheCallersContext(t *testing.T) {
+func TestCallReturnsContextError(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	err := objects.RunWithin(endingContext{ctx}, objects.StallTimeout, func(context.Context) error {
@@ -31,7 +31,7 @@ func TestCallReportsTheEndOfTheCallersContext(t *testing.T) {
 }
 
 // Go ends the children of a context one by one. With many children, the SDK usually returns before the last one has ended.
-func TestDownloadReportsTheEndOfItsContext(t *testing.T) {
+func TestDownloadReturnsContextError(t *testing.T) {
 	for range 20 {
 		ctx, cancel := context.WithCancel(t.Context())
 		_, err := objects.StartDownload(ctx, func(ctx context.Context) (io.ReadCloser, fs.FileInfo, error) {

@@ -34,7 +34,7 @@ func TestObjectKeepsText(t *testing.T) {
 	}
 }
 
-func TestDuplicateMembers(t *testing.T) {
+func TestDuplicateFields(t *testing.T) {
 	t.Parallel()
 	object, err := rawjson.Parse([]byte(`{"a":1,"b":2,"\u0061":3}`))
 	if err != nil {
@@ -49,7 +49,7 @@ func TestDuplicateMembers(t *testing.T) {
 }
 
 // Java can store half a surrogate pair. Such a table must still open.
-func TestHalfSurrogatePair(t *testing.T) {
+func TestLoneSurrogate(t *testing.T) {
 	t.Parallel()
 	object, err := rawjson.Parse([]byte(`{"a":["x\ud800y",{"\udc00":1}],"b":2}`))
 	if err != nil {
@@ -64,7 +64,7 @@ func TestHalfSurrogatePair(t *testing.T) {
 	}
 }
 
-func TestObjectWithManyMembers(t *testing.T) {
+func TestObjectWithManyFields(t *testing.T) {
 	t.Parallel()
 	object := &rawjson.Object{}
 	for i := range 100 {

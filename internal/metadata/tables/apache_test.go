@@ -34,7 +34,7 @@ const (
 //go:embed testdata/duckdb.jsonl
 var duckCommits string
 
-func TestCommitsOfDuckDB(t *testing.T) {
+func TestDuckDBCommits(t *testing.T) {
 	t.Parallel()
 	var created *tables.Table
 	for i, body := range strings.Split(strings.TrimSpace(duckCommits), "\n") {
@@ -152,7 +152,7 @@ var optionalFields = []string{
 }
 
 // Null means the same as an absent field, and the metadata does not contain it.
-func TestOptionalMembers(t *testing.T) {
+func TestOptionalFields(t *testing.T) {
 	t.Parallel()
 	base := apply(t, build(t, `{"name":"t","schema":`+twoColumns+`,"properties":{"format-version":"3","owner":"x"}}`),
 		join(snapshotV3(1, 0, 1, start, 0, 0), snapshotV3(2, 0, 1, start, 0, 0), setRef("main", 1, "")))

@@ -7,7 +7,7 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
 
-func TestFirstAppendKeepsTheRowsOfARival(t *testing.T) {
+func TestFirstAppendKeepsConcurrentWritersRows(t *testing.T) {
 	t.Parallel()
 	const (
 		replace = `{"action":"set-current-schema","schema-id":0},{"action":"set-default-spec","spec-id":0},` +

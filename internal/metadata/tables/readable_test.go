@@ -73,14 +73,14 @@ func TestUpdatesThatJavaCannotRead(t *testing.T) {
 }
 
 // The log lacks a snapshot that was current only within a commit. The remaining entries must be in order.
-func TestSkewDoesNotAddUp(t *testing.T) {
+func TestClockSkewDoesNotAccumulate(t *testing.T) {
 	t.Parallel()
 	base := apply(t, create(t, 2), join(snapshot(1, 0, 1, start), setRef("main", 1, "")))
 	checkRejected(t, base, join(snapshot(2, 1, 2, start-50_000), setRef("main", 2, ""), snapshot(3, 2, 3, start-100_000), setRef("main", 3, "")),
 		fault.Invalid, "before last snapshot log entry")
 }
 
-func TestRepairOfSchemas(t *testing.T) {
+func TestRepairSchemas(t *testing.T) {
 	t.Parallel()
 	valid := string(apply(t, create(t, 3), addSpec(`{"name":"d","transform":"day","source-id":2}`)).Metadata)
 	corrected := join(addSchema(withColumns(optionalColumn(2, "ts", "timestamp", ""))), currentIsLast)
@@ -105,7 +105,7 @@ func TestRepairOfSchemas(t *testing.T) {
 	}
 }
 
-func TestRepairOfFutureTimes(t *testing.T) {
+func TestRepairFutureTimestamps(t *testing.T) {
 	t.Parallel()
 	base := apply(t, create(t, 2), join(snapshot(1, 0, 1, start), setRef("main", 1, "")))
 	base = apply(t, base, join(snapshot(2, 1, 2, start+5000), setRef("main", 2, "")))

@@ -46,7 +46,7 @@ func TestRequirements(t *testing.T) {
 	}
 }
 
-func TestUUIDInOtherCase(t *testing.T) {
+func TestUUIDIsCaseInsensitive(t *testing.T) {
 	t.Parallel()
 	base := register(t, newest)
 	_, err := tryApply(base, `{"requirements":[{"type":"assert-table-uuid","uuid":"9c12d441-03fe-4693-9a96-a0705ddf69c1"}]}`)

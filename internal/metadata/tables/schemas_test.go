@@ -44,7 +44,7 @@ func TestAddSchema(t *testing.T) {
 	expect(t, smaller, "5", "last-column-id")
 }
 
-func TestSchemasWithUnknownMembers(t *testing.T) {
+func TestSchemasWithUnknownFields(t *testing.T) {
 	t.Parallel()
 	base := create(t, 3)
 	field := func(more string) string {
@@ -82,7 +82,7 @@ func TestRemoveSchemas(t *testing.T) {
 	checkUnchanged(t, created, `{"action":"remove-schemas","schema-ids":[]}`)
 }
 
-func TestSchemaOfVersion1(t *testing.T) {
+func TestVersion1Schema(t *testing.T) {
 	t.Parallel()
 	created := apply(t, create(t, 1), join(addSchema(threeColumns), currentIsLast))
 	if metadatatest.Member(t, created.Metadata, "schema") != metadatatest.Member(t, created.Metadata, "schemas", 1) {

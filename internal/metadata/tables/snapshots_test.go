@@ -43,7 +43,7 @@ func TestInvalidSnapshots(t *testing.T) {
 	checkRejected(t, created, snapshot(3, 1, 4, start), fault.CommitFailed, "Validation failed, please retry")
 }
 
-func TestSnapshotMembers(t *testing.T) {
+func TestSnapshotFields(t *testing.T) {
 	t.Parallel()
 	base := create(t, 2)
 	created := apply(t, base, `{"action":"add-snapshot","snapshot":{"snapshot-id":1,"parent-snapshot-id":null,"sequence-number":1,
@@ -56,7 +56,7 @@ func TestSnapshotMembers(t *testing.T) {
 }
 
 // iceberg-go ignores the case of field names, but other libraries do not.
-func TestSnapshotWithSimilarMembers(t *testing.T) {
+func TestSnapshotFieldsDifferingInCase(t *testing.T) {
 	t.Parallel()
 	base := apply(t, create(t, 2), snapshot(1, 0, 1, start))
 	checkRejected(t, base, `{"action":"add-snapshot","snapshot":{"snapshot-id":1,"SNAPSHOT-ID":2,"sequence-number":2,

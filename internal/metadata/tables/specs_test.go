@@ -51,7 +51,7 @@ func TestSpecFieldIDsWithLowCounter(t *testing.T) {
 	expect(t, created, "1001", "last-partition-id")
 }
 
-func TestSpecWithUnknownMembers(t *testing.T) {
+func TestSpecWithUnknownFields(t *testing.T) {
 	t.Parallel()
 	base := create(t, 3)
 	created := apply(t, base, addSpec(`{"name":"z","transform":"zorder","source-id":1,"field-id":1000,"curve":"hilbert"}`))
@@ -60,7 +60,7 @@ func TestSpecWithUnknownMembers(t *testing.T) {
 	expect(t, created, `"peano"`, "partition-specs", 2, "fields", 0, "curve")
 }
 
-func TestSpecsOfVersion1(t *testing.T) {
+func TestVersion1Specs(t *testing.T) {
 	t.Parallel()
 	base := create(t, 1)
 	checkRejected(t, base, addSpec(byBucket), fault.Invalid, "Spec does not use sequential IDs that are required in v1")

@@ -23,7 +23,7 @@ func register(t testing.TB, text string) *tables.Table {
 	return base
 }
 
-func TestCommitKeepsUnknownMembers(t *testing.T) {
+func TestCommitKeepsUnknownFields(t *testing.T) {
 	t.Parallel()
 	base := register(t, newest)
 	if string(base.Metadata) != newest {

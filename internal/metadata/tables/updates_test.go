@@ -99,7 +99,7 @@ func TestStatistics(t *testing.T) {
 }
 
 // Metadata of other writers can have several statistics files for a snapshot. An update replaces or removes all of them.
-func TestSeveralStatisticsOfSnapshot(t *testing.T) {
+func TestMultipleStatisticsFilesPerSnapshot(t *testing.T) {
 	t.Parallel()
 	base := register(t, strings.Replace(string(create(t, 2).Metadata), `"partition-statistics":[]`, `"partition-statistics":[
 		{"snapshot-id":1,"statistics-path":"a","file-size-in-bytes":1},{"snapshot-id":2,"statistics-path":"b","file-size-in-bytes":1},

@@ -27,7 +27,7 @@ var optionalFields = []string{
 }
 
 // Null means the same as an absent field, and the metadata does not contain it.
-func TestOptionalMembers(t *testing.T) {
+func TestOptionalFields(t *testing.T) {
 	t.Parallel()
 	base := create(t, `,"properties":{"owner":"x"}`)
 	for _, update := range optionalFields {

@@ -180,7 +180,7 @@ func TestRegister(t *testing.T) {
 	}
 }
 
-func TestCommitKeepsUnknownMembers(t *testing.T) {
+func TestCommitKeepsUnknownFields(t *testing.T) {
 	t.Parallel()
 	base, err := views.ParseFile("s3://b/v/metadata/00004-x.metadata.json", []byte(newest))
 	if err != nil {

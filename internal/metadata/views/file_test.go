@@ -9,7 +9,7 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/views"
 )
 
-func TestRepairOfInvalidDefault(t *testing.T) {
+func TestRepairInvalidDefault(t *testing.T) {
 	t.Parallel()
 	broken := create(t, "")
 	broken.Metadata = bytes.Replace(broken.Metadata, []byte(`"type":"int"`), []byte(`"type":"int","write-default":3000000000`), 1)

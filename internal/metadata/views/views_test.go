@@ -135,7 +135,7 @@ func TestCreate(t *testing.T) {
 	expect(t, create(t, ""), "", "properties")
 }
 
-func TestCreateWithUnknownMembers(t *testing.T) {
+func TestCreateWithUnknownFields(t *testing.T) {
 	t.Parallel()
 	created := build(t, `{"name":"view","schema":`+schema+`,"properties":{"write.metadata.path":"file:/tmp/custom"},"view-version":
 		{"version-id":1,"schema-id":0,"representations":[{"type":"sql","sql":"select 1","dialect":"Spark","x":1}],

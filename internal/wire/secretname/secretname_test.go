@@ -10,7 +10,7 @@ import (
 
 // The files list the storage and login properties of iceberg-go 0.7.0, and of Iceberg's Java, Python and
 // Rust libraries of August 2026. If a property is a prefix, the list has it with the suffix "name".
-func TestPropertiesOfIceberg(t *testing.T) {
+func TestIcebergProperties(t *testing.T) {
 	t.Parallel()
 	for file, want := range map[string]bool{
 		"secret.txt":         true,

@@ -53,7 +53,7 @@ func TestStatementsAfterMutation(t *testing.T) {
 	}
 }
 
-func TestJoinOfOtherPoolIsLogged(t *testing.T) {
+func TestJoiningAnotherPoolIsLogged(t *testing.T) {
 	pool := newPool(t)
 	busy := newPool(t)
 	defer must(busy.Acquire(t.Context())).Release()
@@ -85,7 +85,7 @@ func wantCode(t *testing.T, err error, code string) {
 	}
 }
 
-func TestEndedTransactionsHaveFirstError(t *testing.T) {
+func TestEndedTransactionsReturnFirstError(t *testing.T) {
 	const divisionByZero, missingTable = "22012", "42P01"
 	pool := newPool(t)
 	records, _ := recordsWithLog(t, pool)

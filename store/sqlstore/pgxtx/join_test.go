@@ -82,7 +82,7 @@ var habits = map[string]func(ctx context.Context, t *testing.T, db pgxtx.Pool) e
 	},
 }
 
-func TestOwnTransactionJoins(t *testing.T) {
+func TestHandlerTransactionJoins(t *testing.T) {
 	pool := newPool(t)
 	records, db := must(openRecords(t.Context(), pool)), pgxtx.Join(pool)
 	for name, habit := range habits {
@@ -101,7 +101,7 @@ func TestOwnTransactionJoins(t *testing.T) {
 }
 
 // A savepoint keeps the snapshot of the transaction, so the handler's own retries would all meet the conflict again.
-func TestOwnRetriesEndAfterConflict(t *testing.T) {
+func TestHandlerRetriesStopAfterConflict(t *testing.T) {
 	pool, tries := newPool(t), 0
 	must(pool.Exec(t.Context(), "INSERT INTO namespaces VALUES ('a')"))
 	err := must(openRecords(t.Context(), pool)).RunInTransaction(t.Context(), func(ctx context.Context) error {

@@ -108,7 +108,7 @@ func TestTransaction(t *testing.T) {
 	wantRows(t.Context(), t, pool, 6)
 }
 
-func TestStoreOfOpen(t *testing.T) {
+func TestOpenRequiresPgxOption(t *testing.T) {
 	dsn := testdb.Postgres(t).Database(t)
 	for _, usePgx := range []bool{true, false} {
 		records := must(sqlstore.Open(t.Context(), dsn, sqlstore.Options{Pgx: usePgx}))
