@@ -204,7 +204,7 @@ func bufferBody(r *http.Request, limit int64) error {
 	case size > limit:
 		return fmt.Errorf("%w: more than %d bytes without GetBody", ErrBodyTooLarge, limit)
 	case r.ContentLength > 0 && r.ContentLength != size:
-		return fmt.Errorf("the request body is %d bytes long, but ContentLength is %d", size, r.ContentLength)
+		return fmt.Errorf("the request body is %d bytes, but ContentLength is %d", size, r.ContentLength)
 	case size == 0:
 		r.Body = nil
 		r.ContentLength = 0

@@ -64,5 +64,5 @@ func ExampleOptions() {
 	}
 	// Output:
 	// first <nil>
-	// second memory: store: full: the limit MaxEntries is reached
+	// second memory: store: full: MaxEntries limit reached
 }

@@ -62,7 +62,7 @@ func TestUpdatesThatJavaCannotRead(t *testing.T) {
 		addSchema(withColumns(`{"id":3,"name":"c","type":{"type":"struct","fields":[]},"required":false,"write-default":{}}`)): "no default for this type",
 		addSpec(`{"name":"z","transform":"zorder","source-ids":[1,2]}`):                                                        "field z has no source-id",
 		snapshotV3(-1, 0, 1, start, 0, 1):                            "reserved to mean no snapshot",
-		`{"action":"set-properties","updates":{"` + long + `":"v"}}`: "more than 50000 bytes",
+		`{"action":"set-properties","updates":{"` + long + `":"v"}}`: "longer than 50000 bytes",
 		join(snapshotV3(1, 0, 1, start, 0, 1), setRef(long, 1, "")):  "more than 50000 bytes",
 		join(snapshotV3(1, 0, 1, start, 0, 1), `{"action":"add-encryption-key","encryption-key":{"key-id":"k","encrypted-key-metadata":"AA\nAA"}}`): "base64",
 	} {
