@@ -125,7 +125,7 @@ func TestOpenBucket(t *testing.T) {
 	t.Parallel()
 	for _, location := range []string{"", "lake", "s3://", "s3:///w", "file:///w", "s3://lake//w", "s3://lake/..", "s3://lake/w?secret", "s3://a:secret@lake/w"} {
 		if _, err := metadata.OpenBucket(location, new(memoryBucket), nil); err == nil || strings.Contains(err.Error(), "secret") {
-			t.Errorf("%q: %v", location, err)
+			t.Errorf("OpenBucket(%q) error = %v, want an error that omits the secret", location, err)
 		}
 	}
 	local := must(metadata.OpenWarehouse([]string{t.TempDir()}))
@@ -183,7 +183,7 @@ func TestRollbackDeletesOnlyAfterFailedWrite(t *testing.T) {
 	}
 }
 
-func TestDistantBucket(t *testing.T) {
+func TestHighLatencyBucket(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		ctx := t.Context()
@@ -205,7 +205,7 @@ func TestDistantBucket(t *testing.T) {
 	})
 }
 
-func TestSilentBucket(t *testing.T) {
+func TestUnresponsiveBucket(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := (&memoryBucket{delay: time.Hour}).warehouse()
@@ -241,7 +241,7 @@ func TestReplacedObjectIsRegisteredAgain(t *testing.T) {
 	}
 }
 
-func TestErrorsOfBucket(t *testing.T) {
+func TestBucketErrors(t *testing.T) {
 	t.Parallel()
 	noToken := fmt.Errorf("get credentials: %w", &fs.PathError{Op: "open", Path: "token", Err: fs.ErrNotExist})
 	for failure, want := range map[error]int{nil: 404, fs.ErrNotExist: 404, noToken: 503, io.EOF: 503} {
@@ -260,10 +260,10 @@ func TestWriteErrorIsAlwaysAResponse(t *testing.T) {
 		err := metadata.WriteError("s3://lake/file", cause)
 		got, ok := errors.AsType[*runtime.Error](err)
 		if !ok {
-			t.Fatalf("%v: got %v", cause, err)
+			t.Fatalf("WriteError(%v) = %v, want a *runtime.Error", cause, err)
 		}
 		if got.Status != 503 || !got.NotApplied || !errors.Is(err, cause) {
-			t.Errorf("%v: got %+v", cause, *got)
+			t.Errorf("WriteError(%v) = %+v, want a 503 with NotApplied that wraps the cause", cause, *got)
 		}
 	}
 }
@@ -274,7 +274,7 @@ type codedError string
 func (e codedError) Error() string     { return string(e) }
 func (e codedError) ErrorCode() string { return string(e) }
 
-func TestConvertedErrorOfAnotherSDK(t *testing.T) {
+func TestErrorConvertedFromOtherSDK(t *testing.T) {
 	t.Parallel()
 	for meaning, want := range map[error]int{fs.ErrNotExist: 404, fs.ErrPermission: 500, io.EOF: 503} {
 		w := (&memoryBucket{failure: fmt.Errorf("%w: %w", meaning, codedError("OwnCode"))}).warehouse()
@@ -285,7 +285,7 @@ func TestConvertedErrorOfAnotherSDK(t *testing.T) {
 	}
 }
 
-func TestRefusedLocationShowsNoSecret(t *testing.T) {
+func TestRejectedLocationHidesSecrets(t *testing.T) {
 	t.Parallel()
 	w := new(memoryBucket).warehouse()
 	for location, want := range map[string]string{

@@ -39,14 +39,15 @@ func TestStorageFailures(t *testing.T) {
 			got, ok := errors.AsType[*runtime.Error](err)
 			if !ok || got.Status != c.status || got.Type != c.errorType || !got.NotApplied || (got.RetryAfter > 0) != (c.status == 503) ||
 				!strings.Contains(got.Message, "/w/file") || strings.Contains(got.Message, "secret") || !errors.Is(err, c.cause) {
-				t.Errorf("%v: got %+v", c.cause, err)
+				t.Errorf("storage error %v became %+v, want %d %s with NotApplied, naming the file but no secret",
+					c.cause, err, c.status, c.errorType)
 			}
 		}
 	}
 }
 
-// An operator can remove the folder of a stored table from the allowed ones. After a 400, a client would delete its files.
-func TestRefusedLocation(t *testing.T) {
+// An operator can remove a stored table's directory from the allowed ones. After a 400, a client would delete its files.
+func TestRejectedLocation(t *testing.T) {
 	t.Parallel()
 	reader := metadata.NewReader(func(context.Context, string) (fs.File, error) {
 		return nil, runtime.Errorf(400, "", "A location must be below /w")
@@ -67,7 +68,7 @@ func TestLoadAfterDeadline(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 0)
 	defer cancel()
 	if got := status(reader.LoadTableForCommit(ctx, "file")); got != 503 {
-		t.Errorf("got %d", got)
+		t.Errorf("LoadTableForCommit() returned status %d, want 503", got)
 	}
 }
 

@@ -72,7 +72,7 @@ func TestCommits(t *testing.T) {
 					t.Fatalf("%v after %d commits and %d loads", got, len(keys), len(read))
 				}
 				if got.status == 200 && got != applied && got != c.loads[len(c.loads)-1] || got.status == 500 && !isStateUnknown(got) {
-					t.Errorf("got %v", got)
+					t.Errorf("commit returned %v, want a 200 with the table's metadata or a 500 with state unknown", got)
 				}
 				if len(slices.Compact(keys)) != 1 || (keys[0] != "") != (c.config == withKeys) {
 					t.Errorf("keys %q", keys)
@@ -98,7 +98,7 @@ func TestLateResponse(t *testing.T) {
 }
 
 // DuckDB repeats a commit after a 500. The catalog's 409 for the repetition would delete the commit's files.
-func TestEngineRepeatsCommit(t *testing.T) {
+func TestEngineRetriesCommit(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		for _, config := range []reply{withoutKeys, withKeys} {
@@ -114,7 +114,7 @@ func TestEngineRepeatsCommit(t *testing.T) {
 	})
 }
 
-func TestRefusedCommitCanBeSentAgain(t *testing.T) {
+func TestRejectedCommitCanBeResent(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		catalog := &scriptedCatalog{config: withoutKeys, mutations: []reply{failure(401), failure(429), before}, loads: []reply{table()}}
@@ -128,7 +128,7 @@ func TestRefusedCommitCanBeSentAgain(t *testing.T) {
 }
 
 // A second run could drop a new table of the same name, or overwrite a newer value.
-func TestOtherMutationsAreNeverRepeated(t *testing.T) {
+func TestOtherMutationsAreNeverRetried(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		for _, request := range [][3]string{
@@ -158,7 +158,7 @@ func TestFailedDialIsNotApplied(t *testing.T) {
 	sendOn(t, engineSockets, "GET", url+"/v1/config", "")
 	server.Close()
 	if got, header := sendOn(t, engineSockets, "POST", url+tablePath, secondAppend); got.status != 503 || header.Get("Retry-After") == "" {
-		t.Errorf("got %v", got)
+		t.Errorf("commit returned %v, want 503 with Retry-After", got)
 	}
 }
 
@@ -182,7 +182,7 @@ func TestTransactionWithPrefixAndSeparator(t *testing.T) {
 }
 
 // A 200 would lose the rest of the commit, and a 4xx would delete the files of its applied part.
-func TestRefusalOfPartlyAppliedCommit(t *testing.T) {
+func TestPartlyAppliedCommitIsStateUnknown(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		twoAppends := strings.Replace(secondAppend, `"updates":[`, `"updates":[{"action":"add-snapshot","snapshot":`+snapshot(10, "null")+`},`, 1)
@@ -202,8 +202,8 @@ func TestRefusalOfPartlyAppliedCommit(t *testing.T) {
 	})
 }
 
-// The engine's repetition overtakes the first request, which the catalog then refuses.
-func TestRepetitionOvertakesCommit(t *testing.T) {
+// The engine's repetition overtakes the first request, which the catalog then rejects.
+func TestRetryOvertakesCommit(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		for _, refusal := range []reply{failure(409), failure(401)} {
@@ -220,7 +220,7 @@ func TestRepetitionOvertakesCommit(t *testing.T) {
 			url := startProxy(t, catalogURL)
 			proxyURL.Store(&url)
 			if got, _ := send(t, "POST", url+tablePath, secondAppend); got != applied {
-				t.Errorf("got %v", got)
+				t.Errorf("commit returned %v, want %v", got, applied)
 			}
 		}
 	})
@@ -231,7 +231,7 @@ func TestNoKeysIgnoresInvalidLifetime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		catalog := &scriptedCatalog{config: reply{200, `{"idempotency-key-lifetime":1800}`}, mutations: []reply{applied}}
 		if got, _ := send(t, "POST", startProxy(t, catalog.start(t), "--no-keys")+tablePath, secondAppend); got != applied {
-			t.Errorf("got %v", got)
+			t.Errorf("commit with --no-keys returned %v, want %v", got, applied)
 		}
 	})
 }

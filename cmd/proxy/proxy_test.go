@@ -27,10 +27,10 @@ func TestEngineStaysOnTheProxy(t *testing.T) {
 		}
 		const path = "/v1/main%7Cw/namespaces/a%1Fb%2Fc/tables?pageToken=a;b"
 		if _, header := send(t, "GET", url+path, ""); header.Get("Location") != "/v1/other" {
-			t.Errorf("got %v", header)
+			t.Errorf("GET %s returned headers %v, want Location: /v1/other", path, header)
 		}
 		if got, _ := send(t, "GET", url+path, ""); got.status != 502 || !strings.Contains(got.body, "--catalog") || strings.Contains(got.body, "s3cret") {
-			t.Errorf("got %v", got)
+			t.Errorf("GET %s returned %v, want a 502 that mentions --catalog and omits the secret", path, got)
 		}
 		if _, read := catalog.requests(); read[0] != "/api"+path {
 			t.Errorf("the catalog got %s", read[0])
@@ -38,7 +38,7 @@ func TestEngineStaysOnTheProxy(t *testing.T) {
 	})
 }
 
-func TestRequestForTokenIsRepeated(t *testing.T) {
+func TestTokenRequestIsRetried(t *testing.T) {
 	t.Parallel()
 	issued, refused := reply{200, `{"access_token":"t","token_type":"bearer"}`}, reply{401, `{"error":"invalid_client"}`}
 	for name, c := range map[string]struct {
@@ -99,7 +99,7 @@ func TestStorageClientsGetTheCatalogsURL(t *testing.T) {
 	})
 }
 
-func TestRefusedRequests(t *testing.T) {
+func TestRejectedRequests(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		catalog := &scriptedCatalog{config: withoutKeys, mutations: []reply{applied}}
@@ -109,13 +109,14 @@ func TestRefusedRequests(t *testing.T) {
 			want        reply
 		}{
 			{"Authorization", "AWS4-HMAC-SHA256 Credential=x", reply{400, "SigV4"}},
-			{"Origin", "https://page.test", reply{403, "Web pages"}},
-			{"Sec-Fetch-Site", "cross-site", reply{403, "Web pages"}},
+			{"Origin", "https://page.test", reply{403, "Cross-origin requests"}},
+			{"Sec-Fetch-Site", "cross-site", reply{403, "Cross-origin requests"}},
 			{"Host", "page.test:8182", reply{403, "page.test"}},
 		} {
 			got, _ := send(t, "POST", url+tablePath, secondAppend, c.name, c.value)
 			if keys, _ := catalog.requests(); got.status != c.want.status || !strings.Contains(got.body, c.want.body) || keys != nil {
-				t.Errorf("%s: %v", c.name, got)
+				t.Errorf("commit with header %s returned %v and forwarded %d requests, want %v and none",
+					c.name, got, len(keys), c.want)
 			}
 		}
 	})
@@ -129,7 +130,7 @@ func TestCommandLine(t *testing.T) {
 		"--catalog http://a/v1 --listen [::1]:-1":   {1, "ends in /v1"},
 		"--catalog a.test:8181":                     {2, "--catalog"},
 		"--catalog http://u:s3cret@a.test":          {2, "not include a user"},
-		"--catalog http://127.0.0.1:8182":           {2, "address of the proxy"},
+		"--catalog http://127.0.0.1:8182":           {2, "proxy's own address"},
 		"--catalog http://a.test --listen :0":       {2, "loopback"},
 		"--catalog http://a.test --attempts 0":      {2, "--attempts"},
 		"--catalog http://a.test --listen [::1]:-1": {1, "--listen"},
@@ -157,7 +158,7 @@ func BenchmarkLatency(b *testing.B) {
 				for i, url := range urls {
 					start := time.Now()
 					if got, _ := sendOn(b, engineSockets, "POST", url+tablePath, appendCommit(id, "10")); got.status != 200 {
-						b.Fatal(got)
+						b.Fatalf("commit returned %v, want 200", got)
 					}
 					times[i] = append(times[i], time.Since(start))
 				}

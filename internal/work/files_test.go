@@ -28,7 +28,7 @@ func statusOf(limit *work.Limit, body string, handle func(*http.Request) error) 
 }
 
 // A request gets 503 while others hold the memory, and succeeds after they have ended.
-func TestMemoryOfFilesAndValues(t *testing.T) {
+func TestFilesAndValuesReserveMemory(t *testing.T) {
 	t.Parallel()
 	reserve := func(sizes ...int64) func(*http.Request) error {
 		return func(r *http.Request) (err error) {
@@ -102,7 +102,7 @@ func TestEntryCounter(t *testing.T) {
 			err = counter.Add([]byte{text[i]})
 		}
 		if (err == nil) != isValid {
-			t.Errorf("%s: %v", text, err)
+			t.Errorf("Add(%s) error = %v, want success: %t", text, err, isValid)
 		}
 	}
 }

@@ -84,7 +84,7 @@ var concurrentRollbacks = map[string]struct {
 	}},
 }
 
-func TestRollbackAmongGoroutines(t *testing.T) {
+func TestRollbackWithConcurrentGoroutines(t *testing.T) {
 	onEachNotebookOf(t, databases, func(t *testing.T, plain notebook) {
 		joined := bun.NewDB(plain.joined, plain.Base().Dialect())
 		for name, test := range concurrentRollbacks {
@@ -96,7 +96,7 @@ func TestRollbackAmongGoroutines(t *testing.T) {
 						return nil
 					})
 					if test.isRefused && !errors.Is(err, store.ErrRefused) || !test.isRefused && err != nil {
-						t.Errorf("error %v", err)
+						t.Errorf("transact(keyed=%t) = %v, want ErrRefused: %t", keyed, err, test.isRefused)
 					}
 					n.wantNotes(t, "")
 				}
@@ -141,7 +141,7 @@ func TestFailedRollbackAfterConcurrentReleasePreventsCommit(t *testing.T) {
 			})
 		})
 		if !errors.Is(err, store.ErrRefused) {
-			t.Errorf("error %v", err)
+			t.Errorf("the mutation returned %v, want ErrRefused", err)
 		}
 		n.wantNotes(t, "")
 	})

@@ -85,13 +85,13 @@ func (n notebook) isDuplicate(err error) bool {
 
 // isConcealed reports whether a statement was rejected without revealing an earlier duplicate key.
 func (n notebook) isConcealed(err error) bool {
-	return strings.Contains(fmt.Sprint(err), "an earlier error has ended the transaction") && !n.isDuplicate(err)
+	return strings.Contains(fmt.Sprint(err), "an earlier error aborted the request's transaction") && !n.isDuplicate(err)
 }
 
 func (n notebook) wantPermanent(t *testing.T, err error) {
 	t.Helper()
 	if !errors.Is(err, store.ErrRefused) || errors.Is(err, store.ErrBusy) || !n.isDuplicate(err) {
-		t.Errorf("want a permanent error with the duplicate key: %v", err)
+		t.Errorf("got error %v, want ErrRefused wrapping the duplicate key error", err)
 	}
 }
 
@@ -119,15 +119,15 @@ func TestIgnoredDuplicate(t *testing.T) {
 					switch {
 					case !n.isPostgres(): // the duplicate ends only its statement
 						if err != nil || later != nil {
-							t.Errorf("errors %v and %v", later, err)
+							t.Errorf("the next statement returned %v and the mutation %v, want both to succeed", later, err)
 						}
 						n.wantNotes(t, "a")
 					case n.kind == "pgdriver" && library == "DB QueryRow": // on the application's own pool, only sql.Row sees this error
 						if !strings.Contains(fmt.Sprint(err), "transaction is aborted") {
-							t.Errorf("error %v", err)
+							t.Errorf(`the mutation returned %v, want "transaction is aborted"`, err)
 						}
 					case continues && !n.isConcealed(later):
-						t.Errorf("the next statement fails with %v", later)
+						t.Errorf("the next statement returned %v, want an error that conceals the duplicate key", later)
 					default:
 						n.wantPermanent(t, err)
 					}
@@ -138,7 +138,7 @@ func TestIgnoredDuplicate(t *testing.T) {
 	})
 }
 
-func TestOwnSavepointCuresAbortedTransaction(t *testing.T) {
+func TestHandlerSavepointRecoversAbortedTransaction(t *testing.T) {
 	onEachNotebook(t, func(t *testing.T, n notebook) {
 		for library, run := range n.observedRunners() {
 			// The store does not see a rollback on the plain sql.Tx.
@@ -165,14 +165,14 @@ func TestConstraintThatEndsTransactionIsPermanent(t *testing.T) {
 				err := n.RunInTransaction(t.Context(), func(ctx context.Context) error {
 					run(ctx, "INSERT OR ROLLBACK INTO notes VALUES ('a'), ('a')")
 					if later := run(ctx, "INSERT INTO notes VALUES ('b')"); !n.isConcealed(later) {
-						t.Errorf("the next statement fails with %v", later)
+						t.Errorf("the next statement returned %v, want an error that conceals the duplicate key", later)
 					}
 					return result
 				})
 				if result == nil {
 					n.wantPermanent(t, err)
 				} else if !errors.Is(err, errExists) || errors.Is(err, store.ErrBusy) {
-					t.Errorf("error %v", err)
+					t.Errorf("the mutation returned %v, want errExists without ErrBusy", err)
 				}
 				n.wantNotes(t, "")
 			}
@@ -187,7 +187,7 @@ func (n notebook) beginners() map[string]func(context.Context) (ownTx, error) {
 	}
 }
 
-func TestUndoneSavepointHasFirstError(t *testing.T) {
+func TestUndoneSavepointReturnsFirstError(t *testing.T) {
 	onEachNotebook(t, func(t *testing.T, n notebook) {
 		for library, begin := range n.beginners() {
 			err := n.RunInTransaction(t.Context(), func(ctx context.Context) error {
@@ -202,7 +202,7 @@ func TestUndoneSavepointHasFirstError(t *testing.T) {
 				return second.Commit()
 			})
 			if !n.isDuplicate(err) || !errors.Is(err, sql.ErrTxDone) {
-				t.Errorf("%s: %v", library, err)
+				t.Errorf("%s: got error %v, want sql.ErrTxDone wrapping the duplicate key error", library, err)
 			}
 			n.wantNotes(t, "")
 		}
@@ -248,12 +248,12 @@ func TestWrappedDuplicateCausesNoFalseSuccess(t *testing.T) {
 						err = second.Commit()
 					}
 					if !n.isDuplicate(err) {
-						t.Errorf("%s: the second transaction ends with %v", library, err)
+						t.Errorf("%s: the second transaction returned %v, want the duplicate key error", library, err)
 					}
 					return nil
 				})
 				if err == nil {
-					t.Errorf("%s, begins early: %t: the mutation has succeeded without its row", library, beginsEarly)
+					t.Errorf("%s, begins early: %t: the mutation succeeded without its row, want an error", library, beginsEarly)
 				}
 			}
 		}
@@ -261,8 +261,8 @@ func TestWrappedDuplicateCausesNoFalseSuccess(t *testing.T) {
 	})
 }
 
-// Without a cause, a cancellation does not show that the handler's refusal has another reason than the lost connection.
-func TestRefusalAfterLostConnectionIsNotStored(t *testing.T) {
+// Without a cause, a cancellation does not show that the handler's rejection has another reason than the lost connection.
+func TestRejectionAfterLostConnectionIsNotStored(t *testing.T) {
 	onEachNotebookOf(t, []database{databases[0], driverNamed("pgx"), driverNamed("pq")}, func(t *testing.T, n notebook) {
 		for library, run := range n.observedRunners() {
 			_, err := n.Transact(t.Context(), newClaim(), func(ctx context.Context) (store.Outcome, store.Decision, error) {
@@ -276,14 +276,14 @@ func TestRefusalAfterLostConnectionIsNotStored(t *testing.T) {
 				return store.Outcome{Status: http.StatusNotFound, Kind: store.KindBody}, store.Reject, nil
 			})
 			if !errors.Is(err, store.ErrBusy) {
-				t.Errorf("%s: error %v", library, err)
+				t.Errorf("%s: Transact() error = %v, want ErrBusy", library, err)
 			}
 		}
 	})
 }
 
 // Whichever goroutine reports first, the handler sees the duplicate, and the store returns the handler's own error.
-func TestDuplicateAmongGoroutines(t *testing.T) {
+func TestDuplicateKeyWithConcurrentGoroutines(t *testing.T) {
 	onEachNotebook(t, func(t *testing.T, n notebook) {
 		mustExec(t, n.Base(), "INSERT INTO notes VALUES ('b')")
 		adders := map[string]runner{
@@ -318,7 +318,7 @@ func TestDuplicateAmongGoroutines(t *testing.T) {
 					return errExists
 				})
 				if !errors.Is(err, errExists) || errors.Is(err, store.ErrBusy) {
-					t.Errorf("%s, round %d: %v", library, round, err)
+					t.Errorf("%s, round %d: the mutation returned %v, want errExists without ErrBusy", library, round, err)
 				}
 			}
 		}
@@ -350,10 +350,10 @@ func TestIgnoredDeadlineIsTemporary(t *testing.T) {
 					continue
 				}
 				if continues && !isDeadline(later) {
-					t.Errorf("%s: the next statement fails with %v", library, later)
+					t.Errorf("%s: the next statement returned %v, want the deadline error", library, later)
 				}
 				if !errors.Is(err, store.ErrBusy) || !isDeadline(err) {
-					t.Errorf("%s: error %v", library, err)
+					t.Errorf("%s: the mutation returned %v, want ErrBusy wrapping the deadline error", library, err)
 				}
 				n.wantNotes(t, "")
 			}
@@ -361,7 +361,7 @@ func TestIgnoredDeadlineIsTemporary(t *testing.T) {
 	})
 }
 
-func TestConnOfJoinKeepsFirstError(t *testing.T) {
+func TestJoinedConnKeepsFirstError(t *testing.T) {
 	onEachNotebookOf(t, databases[:2], func(t *testing.T, n notebook) {
 		endless, release := n.endlessStatement(t)
 		defer release()
@@ -390,7 +390,7 @@ func isDeadline(err error) bool {
 
 func raise(code string) string { return "DO $$ BEGIN RAISE SQLSTATE '" + code + "'; END $$" }
 
-func TestFirstErrorDecidesClass(t *testing.T) {
+func TestFirstErrorDeterminesErrorClass(t *testing.T) {
 	onEachNotebookOf(t, []database{databases[0], driverNamed("pgx")}, func(t *testing.T, n notebook) {
 		const deadlock, lockTimeout, diskFull, tooManyRows = "40P01", "55P03", "53100", "21000"
 		for library, run := range n.observedRunners() {
@@ -405,7 +405,7 @@ func TestFirstErrorDecidesClass(t *testing.T) {
 					return nil
 				})
 				if !errors.Is(err, want) || err != nil && !strings.Contains(err.Error(), code) {
-					t.Errorf("%s, %s: error %v, want %v", library, code, err, want)
+					t.Errorf("%s, SQLSTATE %s: the mutation returned %v, want %v with that code", library, code, err, want)
 				}
 				n.wantNotes(t, map[string]string{deadlock: "a"}[code])
 			}
@@ -414,7 +414,7 @@ func TestFirstErrorDecidesClass(t *testing.T) {
 }
 
 // Each refusal wraps the first error, so a loop that repeats its statement after that error must end in another way.
-func TestOwnRetryLoopEnds(t *testing.T) {
+func TestHandlerRetryLoopTerminates(t *testing.T) {
 	onEachNotebookOf(t, []database{databases[0], driverNamed("pgx")}, func(t *testing.T, n notebook) {
 		for library, run := range n.observedRunners() {
 			for code, isRetried := range map[string]func(error) bool{"40001": sqldialect.Postgres.IsTransient, "23505": n.isDuplicate} {
@@ -433,7 +433,8 @@ func TestOwnRetryLoopEnds(t *testing.T) {
 				})
 				isConflict := code == "40001"
 				if isConflict != (err == nil) || isConflict && tries != 3 {
-					t.Errorf("%s, %s: %d tries, error %v", library, code, tries, err)
+					t.Errorf("%s, SQLSTATE %s: got %d tries, error %v; want success after 3 tries for 40001, else an error",
+						library, code, tries, err)
 				}
 			}
 		}
@@ -449,7 +450,7 @@ func (nestingNote) AfterScanRow(ctx context.Context) error {
 
 var _ bun.AfterScanRowHook = nestingNote{}
 
-func TestStatementInHookOfModel(t *testing.T) {
+func TestStatementInModelHook(t *testing.T) {
 	onEachNotebookOf(t, databases[2:], func(t *testing.T, n notebook) {
 		n.checkJoins(t, "a", func(ctx context.Context) error {
 			return bunstore.DB(ctx, nil).NewRaw("SELECT 'x' AS note").Scan(ctx, new(nestingNote))
@@ -466,7 +467,7 @@ func TestConcealedDuplicateIsLogged(t *testing.T) {
 				return run(ctx, "INSERT INTO notes VALUES ('b')")
 			})
 			if !n.isConcealed(err) || errors.Is(err, store.ErrBusy) {
-				t.Errorf("%s: %v", library, err)
+				t.Errorf("%s: RunInTransaction() = %v, want an error that conceals the duplicate key, without ErrBusy", library, err)
 			}
 			n.wantLog(t, "duplicate key", "ON CONFLICT")
 		}
@@ -491,7 +492,7 @@ func TestHandledErrorInNestedTransaction(t *testing.T) {
 	})
 }
 
-func TestOwnErrorOutranksOnlyUnavailableLock(t *testing.T) {
+func TestHandlerErrorOverridesOnlyLockNotAvailable(t *testing.T) {
 	onEachNotebookOf(t, databases[:1], func(t *testing.T, n notebook) {
 		errLocked := errors.New("locked")
 		for library, run := range n.observedRunners() {
@@ -505,7 +506,7 @@ func TestOwnErrorOutranksOnlyUnavailableLock(t *testing.T) {
 					return cmp.Or(test.own, run(ctx, "SELECT 1"))
 				})
 				if err == nil || errors.Is(err, store.ErrBusy) != test.isBusy {
-					t.Errorf("%s, %+v: %v", library, test, err)
+					t.Errorf("%s, %+v: RunInTransaction() = %v, want an error with ErrBusy: %t", library, test, err, test.isBusy)
 				}
 			}
 		}

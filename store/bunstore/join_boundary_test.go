@@ -41,11 +41,11 @@ func (l logged) wantLog(t *testing.T, words ...string) {
 	t.Helper()
 	log := l.log.String()
 	if strings.Count(log, "\n") != min(len(words), 1) {
-		t.Errorf("want %q in the log, which has %q", words, log)
+		t.Errorf("log = %q, want one line containing %q (or none if that is empty)", log, words)
 	}
 	for _, word := range words {
 		if !strings.Contains(log, word) {
-			t.Errorf("the log lacks %q: %q", word, log)
+			t.Errorf("log = %q, want it to contain %q", log, word)
 		}
 	}
 }
@@ -75,7 +75,7 @@ func TestStatementAfterCommitRunsOnPool(t *testing.T) {
 					return addNote(ctx, n.joined, "a")
 				})
 				if err := errors.Join(err, late(ended)); err != nil {
-					t.Errorf("%s: %v", way, err)
+					t.Errorf("%s: the mutation or the statement after its commit failed: %v", way, err)
 				}
 				n.wantNotes(t, "ab")
 			}
@@ -120,19 +120,19 @@ func (h commitHook) AfterQuery(ctx context.Context, event *bun.QueryEvent) {
 	}
 }
 
-func TestHookOfCommitDoesNotWaitForItself(t *testing.T) {
+func TestCommitHookDoesNotDeadlock(t *testing.T) {
 	onEachNotebookOf(t, databases[2:], func(t *testing.T, n notebook) {
 		calls := 0
 		s, _ := bunstore.New(n.Base().WithQueryHook(commitHook{&calls}), bunstore.Options{})
 		defer s.Close()
 		err := s.RunInTransaction(t.Context(), func(ctx context.Context) error { return addNote(ctx, n.joined, "a") })
 		if err != nil || calls != 1 {
-			t.Errorf("%d calls, error %v", calls, err)
+			t.Errorf("got %d hook calls, error %v; want 1 call and no error", calls, err)
 		}
 	})
 }
 
-func TestLateStatementThatFailsIsLogged(t *testing.T) {
+func TestFailedLateStatementIsLogged(t *testing.T) {
 	onEachNotebook(t, func(t *testing.T, plain notebook) {
 		const insert = "INSERT INTO notes VALUES ('late')"
 		for library, run := range plain.statementRunners() {
@@ -143,7 +143,7 @@ func TestLateStatementThatFailsIsLogged(t *testing.T) {
 				return errors.Join(addNote(ctx, n.joined, "a"), errors.New("planned failure"))
 			})
 			if err := errors.Join(wantTxDone(run(ended, insert)), wantTxDone(run(ended, insert))); err != nil {
-				t.Errorf("%s: %v", library, err)
+				t.Errorf("%s: late statements did not return sql.ErrTxDone: %v", library, err)
 			}
 			n.wantNotes(t, "")
 			n.wantLog(t, "ERROR", "context", "goroutines")
@@ -167,7 +167,7 @@ func TestLateStatementThatFailsIsLogged(t *testing.T) {
 	})
 }
 
-func TestLimitOnJoinBlocksNoMutation(t *testing.T) {
+func TestJoinConnLimitDoesNotBlockMutations(t *testing.T) {
 	onEachNotebookOf(t, databases, func(t *testing.T, plain notebook) {
 		n := plain.withLog(t)
 		n.joined.SetMaxOpenConns(2)
@@ -196,7 +196,7 @@ func TestLimitOnJoinBlocksNoMutation(t *testing.T) {
 	})
 }
 
-func TestLimitOnJoinStaysForOtherStatements(t *testing.T) {
+func TestJoinConnLimitAppliesOutsideMutations(t *testing.T) {
 	onEachNotebookOf(t, databases[:1], func(t *testing.T, n notebook) {
 		n.joined.Ping() // the limit also applies to a connection that exists
 		n.joined.SetMaxOpenConns(1)
@@ -209,7 +209,7 @@ func TestLimitOnJoinStaysForOtherStatements(t *testing.T) {
 		short, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 		defer cancel()
 		if err := n.joined.PingContext(short); !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("a statement beyond the limit returns %v", err)
+			t.Errorf("PingContext() over the connection limit = %v, want DeadlineExceeded", err)
 		}
 		if err := errors.Join(holder.Commit(), n.joined.Ping()); err != nil {
 			t.Error(err)
@@ -221,12 +221,12 @@ func TestLimitOnJoinStaysForOtherStatements(t *testing.T) {
 			t.Fatal(err)
 		}
 		if err := errors.Join(n.joined.Ping(), holder.Commit()); err != nil {
-			t.Errorf("without the limit: %v", err)
+			t.Errorf("Ping() or Commit() failed after removing the limit: %v", err)
 		}
 	})
 }
 
-func TestJoinOfOtherPoolIsLogged(t *testing.T) {
+func TestJoiningAnotherPoolIsLogged(t *testing.T) {
 	onEach(t, func(t *testing.T, d database) {
 		s, _ := d.openMigrated(t)
 		n := notebook{Store: s}.withLog(t)
@@ -275,7 +275,7 @@ func TestSessionLockIsLoggedAndEndsWithMutation(t *testing.T) {
 				ctx, cancel := context.WithCancel(t.Context())
 				err := n.RunInTransaction(ctx, func(ctx context.Context) error {
 					if err := run(ctx, locks[i%len(locks)]); err != nil {
-						t.Errorf("%s: %v", library, err)
+						t.Errorf("%s: taking the lock failed: %v", library, err)
 					}
 					if ending == "deadline" {
 						cancel()
@@ -284,7 +284,7 @@ func TestSessionLockIsLoggedAndEndsWithMutation(t *testing.T) {
 				})
 				cancel()
 				if (err == nil) != (ending == "commit") {
-					t.Errorf("%s, %s: error %v", library, ending, err)
+					t.Errorf("%s, ending with %s: the mutation returned %v, want success only for a commit", library, ending, err)
 				}
 				testkit.Wait(t, "the end of the lock after "+ending+" on "+library, func() bool {
 					var free bool

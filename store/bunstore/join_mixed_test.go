@@ -13,7 +13,7 @@ import (
 )
 
 // Such a transaction has its own connection, so its commit would survive the rollback of the mutation.
-func TestTransactionWithoutContextIsRefused(t *testing.T) {
+func TestTransactionWithoutContextIsRejected(t *testing.T) {
 	onEachNotebook(t, func(t *testing.T, n notebook) {
 		err := n.RunInTransaction(t.Context(), func(ctx context.Context) error {
 			tx, err := n.joined.Begin()
@@ -23,13 +23,13 @@ func TestTransactionWithoutContextIsRefused(t *testing.T) {
 			return errors.Join(addNote(ctx, tx, "a"), tx.Commit(), errors.New("planned failure"))
 		})
 		if !strings.Contains(fmt.Sprint(err), "BeginTx") {
-			t.Errorf("the error does not name the remedy: %v", err)
+			t.Errorf("got error %v, want one that mentions BeginTx", err)
 		}
 		n.wantNotes(t, "")
 	})
 }
 
-func TestRollbackLosesNoStatementOfAnotherLibrary(t *testing.T) {
+func TestRollbackNeverSilentlyUndoesOtherLibraryWrites(t *testing.T) {
 	const insert = "INSERT INTO notes VALUES ('a')"
 	onEachNotebook(t, func(t *testing.T, n notebook) {
 		for library, run := range n.statementRunners() {
@@ -42,7 +42,7 @@ func TestRollbackLosesNoStatementOfAnotherLibrary(t *testing.T) {
 				return run(ctx, insert)
 			})
 			if !errors.Is(err, store.ErrRefused) {
-				t.Errorf("%s: a rollback has undone the statement: error %v", library, err)
+				t.Errorf("%s: the mutation returned %v, want ErrRefused because a rollback undid its statement", library, err)
 			}
 			n.wantNotes(t, "")
 
@@ -58,7 +58,7 @@ func TestRollbackLosesNoStatementOfAnotherLibrary(t *testing.T) {
 }
 
 // The release of the first savepoint also ends the second, so the database can no longer undo its changes.
-func TestOverlappingBunTransactionsCommitNoUndoneChange(t *testing.T) {
+func TestOverlappingBunRollbackPreventsCommit(t *testing.T) {
 	onEachNotebook(t, func(t *testing.T, n notebook) {
 		err := n.RunInTransaction(t.Context(), func(ctx context.Context) error {
 			first, errFirst := bunstore.DB(ctx, nil).BeginTx(ctx, nil)
@@ -70,7 +70,7 @@ func TestOverlappingBunTransactionsCommitNoUndoneChange(t *testing.T) {
 			return errors.Join(addNote(ctx, second, "x"), first.Commit())
 		})
 		if err == nil {
-			t.Error("the mutation has succeeded")
+			t.Error("the mutation succeeded, want an error because its change was undone")
 		}
 		n.wantNotes(t, "")
 	})

@@ -74,13 +74,13 @@ func TestPendingWritesPrecedeCommit(t *testing.T) {
 			return calls
 		})
 		if errs[0] != nil || !n.isDuplicate(errs[1]) || errs[2] != nil {
-			t.Errorf("errors %v", errs)
+			t.Errorf("the late writes returned %v, want a duplicate key error from the second only", errs)
 		}
 		n.wantNotes(t, "ab")
 	})
 }
 
-func TestLateEndOfTransactionKeepsHandlersWrite(t *testing.T) {
+func TestLateTransactionEndKeepsHandlerWrite(t *testing.T) {
 	onNotebooksInBubble(t, func(t *testing.T, n notebook) {
 		n.runLate(t, func(ctx context.Context, db bun.IDB) []func() error {
 			tx, _ := db.BeginTx(ctx, nil)
@@ -113,7 +113,7 @@ func TestLateWriteThatBreaksTransactionIsDropped(t *testing.T) {
 }
 
 // Only a timer could end a wait of the hook and the commit for each other, and it would move the fake clock.
-func TestModelHookOfLateWriteDoesNotWaitForCommit(t *testing.T) {
+func TestLateWriteModelHookDoesNotWaitForCommit(t *testing.T) {
 	onNotebooksInBubble(t, func(t *testing.T, n notebook) {
 		start := time.Now()
 		n.runLate(t, func(ctx context.Context, db bun.IDB) []func() error {
@@ -122,7 +122,7 @@ func TestModelHookOfLateWriteDoesNotWaitForCommit(t *testing.T) {
 			}}
 		})
 		if waited := time.Since(start); waited > 0 {
-			t.Errorf("waited %s", waited)
+			t.Errorf("the late write waited %s, want no wait", waited)
 		}
 		n.wantNotes(t, "")
 	})

@@ -26,13 +26,13 @@ func TestLimits(t *testing.T) {
 		records    int
 		limit      string
 	}{
-		"entries":                  {memory.Options{MaxEntries: 8}, 4, 0, 8, "the limit MaxEntries is reached"},
-		"bytes":                    {memory.Options{MaxBytes: 800}, 4, 100, 8, "the limit MaxBytes is reached"},
+		"entries":                  {memory.Options{MaxEntries: 8}, 4, 0, 8, "MaxEntries limit reached"},
+		"bytes":                    {memory.Options{MaxBytes: 800}, 4, 100, 8, "MaxBytes limit reached"},
 		"entries of one principal": {memory.Options{MaxEntries: 8}, 1, 0, 4, "half of MaxEntries"},
 		"bytes of one principal":   {memory.Options{MaxBytes: 800}, 1, 100, 4, "half of MaxBytes"},
 		"a single entry":           {memory.Options{MaxEntries: 1}, 1, 0, 1, "MaxEntries"},
 		"a single byte":            {memory.Options{MaxBytes: 1}, 1, 1, 1, "MaxBytes"},
-		"the default":              {memory.Options{}, 4, 0, memory.DefaultMaxEntries, "the limit MaxEntries is reached"},
+		"the default":              {memory.Options{}, 4, 0, memory.DefaultMaxEntries, "MaxEntries limit reached"},
 		"unlimited bytes":          {memory.Options{MaxEntries: 8, MaxBytes: math.MaxInt64}, 1, 100, 4, "half of MaxEntries"},
 		"unlimited entries":        {memory.Options{MaxEntries: math.MaxInt, MaxBytes: 800}, 1, 100, 4, "half of MaxBytes"},
 		"one payload over all":     {memory.Options{MaxBytes: 10}, 1, 1000, 1, "MaxBytes"},
@@ -53,7 +53,7 @@ func TestLimits(t *testing.T) {
 				}
 				_, err := s.Reserve(t.Context(), claim(round, test.records))
 				if !errors.Is(err, store.ErrFull) || !strings.Contains(err.Error(), test.limit) {
-					t.Fatalf("Reserve: %v, want %v with %q", err, store.ErrFull, test.limit)
+					t.Fatalf("Reserve() error = %v, want %v containing %q", err, store.ErrFull, test.limit)
 				}
 				for i := range test.records {
 					if _, err := s.Load(t.Context(), claim(round, i).Key); err != nil {
@@ -63,7 +63,7 @@ func TestLimits(t *testing.T) {
 				clock.Advance(claimOn("").Retain)
 				if round == 0 {
 					if n, err := s.PurgeExpired(t.Context(), test.records+1); n != test.records || err != nil {
-						t.Fatalf("PurgeExpired: %d, %v, want %d", n, err, test.records)
+						t.Fatalf("PurgeExpired() = %d, %v; want %d", n, err, test.records)
 					}
 				}
 			}
@@ -71,7 +71,7 @@ func TestLimits(t *testing.T) {
 	}
 }
 
-// TestPrincipalLimit checks that the store refuses a principal that sends many keys, and
+// TestPrincipalLimit checks that the store rejects a principal that sends many keys, and
 // still accepts keys of another principal.
 func TestPrincipalLimit(t *testing.T) {
 	t.Parallel()
@@ -84,7 +84,7 @@ func TestPrincipalLimit(t *testing.T) {
 		}
 	}
 	if refused != 950 {
-		t.Errorf("%d keys were refused, want 950", refused)
+		t.Errorf("Reserve() rejected %d keys, want 950", refused)
 	}
 	for i := range 50 {
 		other := claimOn(fmt.Sprint("other key ", i))
@@ -115,11 +115,11 @@ func TestLimitUnderConcurrency(t *testing.T) {
 					continue
 				}
 				if err != nil || !got.Acquired {
-					t.Errorf("Reserve: %+v, %v", got, err)
+					t.Errorf("Reserve() = %+v, %v; want the key acquired", got, err)
 					return
 				}
 				if n := s.Len(); n > entries {
-					t.Errorf("%d records, want at most %d", n, entries)
+					t.Errorf("Len() = %d, want at most %d", n, entries)
 				}
 				if i%5 == 0 {
 					err = s.Release(t.Context(), claim.Key, claim.Token)
@@ -127,7 +127,7 @@ func TestLimitUnderConcurrency(t *testing.T) {
 					err = s.Finalize(t.Context(), claim.Key, claim.Token, successOutcome(), claim.Retain)
 				}
 				if err != nil {
-					t.Errorf("a reservation was lost: %v", err)
+					t.Errorf("Release() or Finalize() = %v, want the reservation to still be held", err)
 				}
 			}
 		})
@@ -154,7 +154,7 @@ func successOutcome() store.Outcome {
 func execute(tb testing.TB, s *memory.Store, claim store.Claim, size int) {
 	tb.Helper()
 	if got, err := s.Reserve(context.Background(), claim); err != nil || !got.Acquired {
-		tb.Fatalf("Reserve(%s): %+v, %v", claim.Key, got, err)
+		tb.Fatalf("Reserve(%s) = %+v, %v; want the key acquired", claim.Key, got, err)
 	}
 	o := successOutcome()
 	o.Payload = make([]byte, size)

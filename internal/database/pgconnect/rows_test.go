@@ -163,7 +163,7 @@ func TestRawReachesPgx(t *testing.T) {
 	}
 }
 
-func TestPrepareWithEndedContextKeepsConnection(t *testing.T) {
+func TestPrepareWithCanceledContextKeepsConnection(t *testing.T) {
 	t.Parallel()
 	dsn := testdb.Postgres(t).Database(t)
 	onBothDrivers(t, func(t *testing.T, options pgconnect.Options) {
@@ -172,7 +172,7 @@ func TestPrepareWithEndedContextKeepsConnection(t *testing.T) {
 		ended, cancel := context.WithCancel(t.Context())
 		cancel()
 		if err := errorOf(conn.PrepareContext(ended, otherQuery)); !errors.Is(err, context.Canceled) {
-			t.Errorf("got %v", err)
+			t.Errorf("PrepareContext() error = %v, want context.Canceled", err)
 		}
 		if err := conn.PingContext(t.Context()); err != nil {
 			t.Error(err)

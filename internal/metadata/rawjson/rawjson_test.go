@@ -34,14 +34,14 @@ func TestObjectKeepsText(t *testing.T) {
 	}
 }
 
-func TestDuplicateMembers(t *testing.T) {
+func TestDuplicateFields(t *testing.T) {
 	t.Parallel()
 	object, err := rawjson.Parse([]byte(`{"a":1,"b":2,"\u0061":3}`))
 	if err != nil {
 		t.Fatal(err)
 	}
 	if got := string(object.Text()); got != `{"a":3,"b":2}` {
-		t.Errorf("got %s", got)
+		t.Errorf(`Text() = %s, want {"a":3,"b":2}`, got)
 	}
 	if got := string(rawjson.Member([]byte(`{"a":1,"b":2,"\u0061":3}`), "a")); got != "3" {
 		t.Errorf("Member: got %s", got)
@@ -49,7 +49,7 @@ func TestDuplicateMembers(t *testing.T) {
 }
 
 // Java can store half a surrogate pair. Such a table must still open.
-func TestHalfSurrogatePair(t *testing.T) {
+func TestLoneSurrogate(t *testing.T) {
 	t.Parallel()
 	object, err := rawjson.Parse([]byte(`{"a":["x\ud800y",{"\udc00":1}],"b":2}`))
 	if err != nil {
@@ -57,14 +57,14 @@ func TestHalfSurrogatePair(t *testing.T) {
 	}
 	elements, err := rawjson.AsArray(object.Get("a"))
 	if err != nil || len(elements) != 2 || string(elements[1]) != `{"\udc00":1}` {
-		t.Fatalf("got %s, %v", elements, err)
+		t.Fatalf("AsArray() = %s, %v; want 2 elements with the lone surrogate intact", elements, err)
 	}
 	if got, err := rawjson.AsString(elements[0]); got != "x\ufffdy" || err != nil {
-		t.Errorf("got %q, %v", got, err)
+		t.Errorf("AsString() = %q, %v; want the lone surrogate replaced with U+FFFD", got, err)
 	}
 }
 
-func TestObjectWithManyMembers(t *testing.T) {
+func TestObjectWithManyFields(t *testing.T) {
 	t.Parallel()
 	object := &rawjson.Object{}
 	for i := range 100 {
@@ -225,7 +225,7 @@ func TestSplitKeepsText(t *testing.T) {
 			t.Fatal(err)
 		}
 		if diff := cmp.Diff(before, after); diff != "" {
-			t.Fatal(diff)
+			t.Fatalf("Text() changed the object (-before +after):\n%s", diff)
 		}
 	})
 }

@@ -34,7 +34,7 @@ const (
 //go:embed testdata/duckdb.jsonl
 var duckCommits string
 
-func TestCommitsOfDuckDB(t *testing.T) {
+func TestDuckDBCommits(t *testing.T) {
 	t.Parallel()
 	var created *tables.Table
 	for i, body := range strings.Split(strings.TrimSpace(duckCommits), "\n") {
@@ -95,7 +95,7 @@ func TestCreateCommitInAnyOrder(t *testing.T) {
 	}
 }
 
-// Apache's implementation refuses these orders too.
+// Apache's implementation rejects these orders too.
 func TestCreateCommitInInvalidOrder(t *testing.T) {
 	t.Parallel()
 	for updates, text := range map[string]string{
@@ -151,8 +151,8 @@ var optionalFields = []string{
 	`{"action":"remove-snapshot-ref","ref-name":"main"}`,
 }
 
-// Null means the same as an absent member, and the metadata does not contain it.
-func TestOptionalMembers(t *testing.T) {
+// Null means the same as an absent field, and the metadata does not contain it.
+func TestOptionalFields(t *testing.T) {
 	t.Parallel()
 	base := apply(t, build(t, `{"name":"t","schema":`+twoColumns+`,"properties":{"format-version":"3","owner":"x"}}`),
 		join(snapshotV3(1, 0, 1, start, 0, 0), snapshotV3(2, 0, 1, start, 0, 0), setRef("main", 1, "")))
@@ -180,7 +180,7 @@ func TestCreateWithNulls(t *testing.T) {
 	}
 }
 
-// Apache accepts these updates. The name of each case is the reason why this engine refuses it.
+// Apache accepts these updates. The name of each case is the reason why this engine rejects it.
 func TestStricterThanApache(t *testing.T) {
 	t.Parallel()
 	base := create(t, 2)

@@ -7,7 +7,7 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
 
-func TestFirstAppendKeepsTheRowsOfARival(t *testing.T) {
+func TestFirstAppendKeepsConcurrentWritersRows(t *testing.T) {
 	t.Parallel()
 	const (
 		replace = `{"action":"set-current-schema","schema-id":0},{"action":"set-default-spec","spec-id":0},` +
@@ -53,6 +53,6 @@ func TestFirstAppendKeepsTheRowsOfARival(t *testing.T) {
 		}
 		later := apply(t, base, join(add(2, 1, 2), setRef("main", 2, "")))
 		checkRejected(t, later, join(add(3, 1, 2), setRef("main", 3, "")), fault.CommitFailed, "Validation failed, please retry")
-		checkUnchanged(t, base, join(add(1, 0, 1), setRef("main", 1, ""))) // the rival's own repetition
+		checkUnchanged(t, base, join(add(1, 0, 1), setRef("main", 1, ""))) // the concurrent writer's own retry
 	}
 }

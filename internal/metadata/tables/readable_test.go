@@ -61,8 +61,8 @@ func TestUpdatesThatJavaCannotRead(t *testing.T) {
 		addSchema(withColumns(`{"ID":3,"name":"c","type":"int","required":false}`)):                                            `column "c": id`,
 		addSchema(withColumns(`{"id":3,"name":"c","type":{"type":"struct","fields":[]},"required":false,"write-default":{}}`)): "no default for this type",
 		addSpec(`{"name":"z","transform":"zorder","source-ids":[1,2]}`):                                                        "field z has no source-id",
-		snapshotV3(-1, 0, 1, start, 0, 1):                            "means no snapshot",
-		`{"action":"set-properties","updates":{"` + long + `":"v"}}`: "more than 50000 bytes",
+		snapshotV3(-1, 0, 1, start, 0, 1):                            "reserved to mean no snapshot",
+		`{"action":"set-properties","updates":{"` + long + `":"v"}}`: "longer than 50000 bytes",
 		join(snapshotV3(1, 0, 1, start, 0, 1), setRef(long, 1, "")):  "more than 50000 bytes",
 		join(snapshotV3(1, 0, 1, start, 0, 1), `{"action":"add-encryption-key","encryption-key":{"key-id":"k","encrypted-key-metadata":"AA\nAA"}}`): "base64",
 	} {
@@ -73,14 +73,14 @@ func TestUpdatesThatJavaCannotRead(t *testing.T) {
 }
 
 // The log lacks a snapshot that was current only within a commit. The remaining entries must be in order.
-func TestSkewDoesNotAddUp(t *testing.T) {
+func TestClockSkewDoesNotAccumulate(t *testing.T) {
 	t.Parallel()
 	base := apply(t, create(t, 2), join(snapshot(1, 0, 1, start), setRef("main", 1, "")))
 	checkRejected(t, base, join(snapshot(2, 1, 2, start-50_000), setRef("main", 2, ""), snapshot(3, 2, 3, start-100_000), setRef("main", 3, "")),
 		fault.Invalid, "before last snapshot log entry")
 }
 
-func TestRepairOfSchemas(t *testing.T) {
+func TestRepairSchemas(t *testing.T) {
 	t.Parallel()
 	valid := string(apply(t, create(t, 3), addSpec(`{"name":"d","transform":"day","source-id":2}`)).Metadata)
 	corrected := join(addSchema(withColumns(optionalColumn(2, "ts", "timestamp", ""))), currentIsLast)
@@ -105,7 +105,7 @@ func TestRepairOfSchemas(t *testing.T) {
 	}
 }
 
-func TestRepairOfFutureTimes(t *testing.T) {
+func TestRepairFutureTimestamps(t *testing.T) {
 	t.Parallel()
 	base := apply(t, create(t, 2), join(snapshot(1, 0, 1, start), setRef("main", 1, "")))
 	base = apply(t, base, join(snapshot(2, 1, 2, start+5000), setRef("main", 2, "")))
@@ -141,7 +141,7 @@ func TestSourceIDZero(t *testing.T) {
 		t.Fatal(err)
 	}
 	if fields, err := parts.PartitionFields(1); err != nil || len(fields) != 1 {
-		t.Errorf("got %v, %v", fields, err)
+		t.Errorf("PartitionFields(1) = %v, %v; want one field", fields, err)
 	}
 }
 

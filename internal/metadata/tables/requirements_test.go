@@ -38,7 +38,7 @@ func TestRequirements(t *testing.T) {
 		_, err := tryApply(base, `{"requirements":[`+requirement+`],"updates":[]}`)
 		if want == "" {
 			if err != nil {
-				t.Errorf("%s: %v", requirement, err)
+				t.Errorf("Apply() with requirement %s failed: %v", requirement, err)
 			}
 			continue
 		}
@@ -46,7 +46,7 @@ func TestRequirements(t *testing.T) {
 	}
 }
 
-func TestUUIDInOtherCase(t *testing.T) {
+func TestUUIDIsCaseInsensitive(t *testing.T) {
 	t.Parallel()
 	base := register(t, newest)
 	_, err := tryApply(base, `{"requirements":[{"type":"assert-table-uuid","uuid":"9c12d441-03fe-4693-9a96-a0705ddf69c1"}]}`)
@@ -73,7 +73,7 @@ func TestInvalidCommitRequests(t *testing.T) {
 		`{"requirements":[{"type":"assert-ref-snapshot-id","ref":"main","snapshot-id":"5"}]}`:                                           "Invalid assert-ref-snapshot-id: field snapshot-id: expected an integer",
 		`{"updates":[{"action":"set-location"}]}`:                                                                                       "Invalid set-location: missing field location",
 		`{"updates":[{"action":"set-current-schema","schema-id":1.5}]}`:                                                                 "Invalid set-current-schema: field schema-id: expected an integer, got 1.5",
-		`{"updates":[{"action":"set-current-schema","schema-id":4294967296}]}`:                                                          "expected an integer of 32 bits",
+		`{"updates":[{"action":"set-current-schema","schema-id":4294967296}]}`:                                                          "expected a 32-bit integer",
 		`{"updates":[{"action":"set-properties","updates":{"a":1}}]}`:                                                                   `Invalid set-properties: field updates: expected a string for key "a"`,
 		`{"updates":[{"action":"remove-snapshots","snapshot-ids":[1,"2"]}]}`:                                                            "field snapshot-ids: element 1: expected an integer",
 		`{"updates":[{"action":"set-snapshot-ref","ref-name":"x","type":"twig","snapshot-id":1}]}`:                                      "expected branch or tag, got twig",
@@ -98,7 +98,7 @@ func TestEmptyCommit(t *testing.T) {
 	for _, body := range []string{`{}`, `{"requirements":null,"updates":null}`, `{"requirements":[],"updates":[],"identifier":null}`} {
 		result, err := tryApply(base, body)
 		if err != nil || result.Changed || result.Table != base {
-			t.Errorf("%s: %v, %v", body, result, err)
+			t.Errorf("Apply(%s) = %v, %v; want the base table unchanged", body, result, err)
 		}
 	}
 }

@@ -23,7 +23,7 @@ func register(t testing.TB, text string) *tables.Table {
 	return base
 }
 
-func TestCommitKeepsUnknownMembers(t *testing.T) {
+func TestCommitKeepsUnknownFields(t *testing.T) {
 	t.Parallel()
 	base := register(t, newest)
 	if string(base.Metadata) != newest {
@@ -43,7 +43,7 @@ func TestCommitKeepsUnknownMembers(t *testing.T) {
 	delete(before, "last-updated-ms")
 	delete(after, "last-updated-ms")
 	if diff := cmp.Diff(before, after); diff != "" {
-		t.Error(diff)
+		t.Errorf("the commit changed unrelated fields (-before +after):\n%s", diff)
 	}
 	for _, exactly := range []string{
 		`"lineage": [1.000, {"deep": 9007199254740999}]`, `\u00fcnic\u00f6de`,
@@ -84,7 +84,7 @@ func TestCommitToOldestTable(t *testing.T) {
 	expect(t, assigned, `"11111111-1111-4111-8111-111111111111"`, "table-uuid")
 }
 
-// After any valid updates, iceberg-go can read the table, and unknown members are unchanged.
+// After any valid updates, iceberg-go can read the table, and unknown fields are unchanged.
 func TestRandomUpdates(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
@@ -178,7 +178,7 @@ func drawUpdate(t *rapid.T, base *tables.Table, i, version int, sequence, next *
 	id := int64(1)<<62 + int64(i)
 	*snapshots = append(*snapshots, id)
 	if version == 1 {
-		// Without sequence numbers, only the parent shows that the snapshot replaces no rows of a rival.
+		// Without sequence numbers, only the parent shows that the snapshot replaces no rows of a concurrent writer.
 		current, _ := strconv.ParseInt(decodeField(t, base, "current-snapshot-id"), 10, 64) // 0 or -1 if there is none
 		return join(snapshot(id, max(current, 0), 0, start+int64(i)), setRef("main", id, ""))
 	}

@@ -99,7 +99,7 @@ func TestStatistics(t *testing.T) {
 }
 
 // Metadata of other writers can have several statistics files for a snapshot. An update replaces or removes all of them.
-func TestSeveralStatisticsOfSnapshot(t *testing.T) {
+func TestMultipleStatisticsFilesPerSnapshot(t *testing.T) {
 	t.Parallel()
 	base := register(t, strings.Replace(string(create(t, 2).Metadata), `"partition-statistics":[]`, `"partition-statistics":[
 		{"snapshot-id":1,"statistics-path":"a","file-size-in-bytes":1},{"snapshot-id":2,"statistics-path":"b","file-size-in-bytes":1},
@@ -156,7 +156,7 @@ func TestMetadataLog(t *testing.T) {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(files[:3], result.Expired); diff != "" {
-		t.Error(diff)
+		t.Errorf("Expired mismatch (-want +got):\n%s", diff)
 	}
 	// The log keeps at least one entry.
 	created := apply(t, base, `{"action":"set-properties","updates":{"write.metadata.previous-versions-max":"0"}}`)
@@ -177,7 +177,7 @@ func TestExpiredMetadataFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff([]string{"once"}, result.Expired); diff != "" {
-		t.Error(diff)
+		t.Errorf("Expired mismatch (-want +got):\n%s", diff)
 	}
 }
 

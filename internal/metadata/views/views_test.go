@@ -56,7 +56,7 @@ func build(t testing.TB, body string) *views.View {
 func mustParse(t testing.TB, created *views.View) {
 	t.Helper()
 	if _, err := views.ParseFile("result", created.Metadata); err != nil {
-		t.Fatalf("%v\n%s", err, created.Metadata)
+		t.Fatalf("ParseFile() rejected the resulting metadata: %v\n%s", err, created.Metadata)
 	}
 }
 
@@ -135,7 +135,7 @@ func TestCreate(t *testing.T) {
 	expect(t, create(t, ""), "", "properties")
 }
 
-func TestCreateWithUnknownMembers(t *testing.T) {
+func TestCreateWithUnknownFields(t *testing.T) {
 	t.Parallel()
 	created := build(t, `{"name":"view","schema":`+schema+`,"properties":{"write.metadata.path":"file:/tmp/custom"},"view-version":
 		{"version-id":1,"schema-id":0,"representations":[{"type":"sql","sql":"select 1","dialect":"Spark","x":1}],
