@@ -146,7 +146,7 @@ func TestGoNameIsNoOperationID(t *testing.T) {
 			}
 		}
 		if got := ids["GET"] + " " + ids["PUT"]; got != c.want {
-			t.Errorf("%s with %q: got the IDs %s, want %s", c.item, c.setting, got, c.want)
+			t.Errorf("%s with %q: operation IDs = %s, want %s", c.item, c.setting, got, c.want)
 		}
 	}
 }

@@ -61,7 +61,7 @@ func TestCodeIsTheSameWithAndWithoutProse(t *testing.T) {
 	for _, from := range []generator.DocComments{generator.FromSummaries, generator.NoComments} {
 		c := commentsConfig(t, from, string(spec.Summaries()))
 		if diff := cmp.Diff(generateCode(t, []byte(shelf), c), generateCode(t, imported, c)); diff != "" {
-			t.Errorf("%s: the code differs (-verbatim +stripped)\n%s", from, diff)
+			t.Errorf("comments from %s: generated code differs (-verbatim +stripped):\n%s", from, diff)
 		}
 	}
 }
@@ -125,7 +125,7 @@ func commentAbove(t *testing.T, code, begin string) string {
 			comment = nil
 		}
 	}
-	t.Fatalf("no line begins with %q", begin)
+	t.Fatalf("generated code has no line that starts with %q", begin)
 	return ""
 }
 
@@ -167,11 +167,11 @@ func TestDocComments(t *testing.T) {
 				"Old ":             c.old,
 			} {
 				if diff := cmp.Diff(want, commentAbove(t, text, begin)); diff != "" {
-					t.Errorf("comment of %s (-want +got)\n%s", begin, diff)
+					t.Errorf("doc comment on %s mismatch (-want +got):\n%s", begin, diff)
 				}
 			}
 			if survivors := linesWith(text, "PROSE"); c.from != generator.FromSpec && survivors != nil {
-				t.Errorf("the code contains prose of the spec: %q", survivors)
+				t.Errorf("generated code contains the spec's prose %q, want none", survivors)
 			}
 		})
 	}
@@ -241,7 +241,7 @@ func TestCommentsNameTheirSchema(t *testing.T) {
 		})
 		for begin, want := range types {
 			if diff := cmp.Diff(want, commentAbove(t, text, begin)); diff != "" {
-				t.Errorf("models %d: comment of %s (-want +got)\n%s", models, begin, diff)
+				t.Errorf("models %d: doc comment on %s mismatch (-want +got):\n%s", models, begin, diff)
 			}
 		}
 	}
@@ -257,15 +257,15 @@ func TestSummariesFileIsChecked(t *testing.T) {
 		c := commentsConfig(t, generator.FromSummaries, text)
 		_, err := generator.Analyze([]byte(shelf), c)
 		if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), c.Summaries) {
-			t.Errorf("%s: error %v does not name the file and %q", text, err, want)
+			t.Errorf("Analyze with summaries %q: error = %v, want the file name and %q", text, err, want)
 		}
 	}
 	c := commentsConfig(t, generator.FromSummaries, "")
 	if _, err := generator.Analyze([]byte(shelf), c); err != nil {
-		t.Errorf("an empty file: %v", err)
+		t.Errorf("Analyze with an empty summaries file: error = %v, want nil", err)
 	}
 	c.Summaries += ".missing"
 	if _, err := generator.Analyze([]byte(shelf), c); err == nil || !strings.Contains(err.Error(), c.Summaries) {
-		t.Errorf("a missing file: %v", err)
+		t.Errorf("Analyze with a missing summaries file: error = %v, want it to name %s", err, c.Summaries)
 	}
 }

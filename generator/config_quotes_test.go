@@ -20,7 +20,7 @@ func TestSpellingsOfSettings(t *testing.T) {
 			t.Fatal(err)
 		}
 		if c, err := generator.ReadConfig(file); err != nil || c.Models != 2 || !c.ValidateRequests || c.GoNames {
-			t.Errorf("%s: got %+v, %v", text, c, err)
+			t.Errorf("ReadConfig(%q) = %+v, %v; want Models 2, ValidateRequests true and GoNames false", text, c, err)
 		}
 	}
 }

@@ -32,7 +32,7 @@ func TestReadConfigErrors(t *testing.T) {
 			t.Fatal(err)
 		}
 		if _, err := generator.ReadConfig(file); err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), file) {
-			t.Errorf("%q: error %v, want the file and %q", text, err, want)
+			t.Errorf("ReadConfig(%q) error = %v, want the file name and %q", text, err, want)
 		}
 	}
 }

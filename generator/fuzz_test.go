@@ -14,7 +14,7 @@ import (
 func FuzzGenerate(f *testing.F) {
 	seeds, err := filepath.Glob(filepath.Join("..", "tests", "golden", "cases", "*", "openapi.*"))
 	if err != nil || len(seeds) == 0 {
-		f.Fatalf("no seeds: %v", err)
+		f.Fatalf("found no seed specs in the golden cases (error: %v)", err)
 	}
 	for _, seed := range seeds {
 		text, err := os.ReadFile(seed)
@@ -29,13 +29,13 @@ func FuzzGenerate(f *testing.F) {
 		a, err := generator.Analyze(spec, c)
 		if err != nil {
 			if _, ok := errors.AsType[*document.Error](err); !ok {
-				t.Fatalf("an error without a place: %v", err)
+				t.Fatalf("Analyze error = %v, want a *document.Error with a position", err)
 			}
 			return
 		}
 		files, err := a.Render()
 		if err == nil && len(files) == 0 {
-			t.Fatal("no files and no error")
+			t.Fatal("Render returned no files and no error, want one or the other")
 		}
 	})
 }

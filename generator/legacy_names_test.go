@@ -41,19 +41,19 @@ func TestHeavyEarlierNamesHaveALimit(t *testing.T) {
 		c.Models = 2
 		a, files, err := generator.Render(chainOfDescribedRefs(length), c)
 		if err != nil {
-			t.Fatalf("%d schemas: %v", length, err)
+			t.Fatalf("Render with %d schemas: %v", length, err)
 		}
 		var code strings.Builder
 		for _, file := range files {
 			code.Write(file.Text)
 		}
 		if got := strings.Contains(code.String(), "type S0LeftRight = S2\n"); got != wantsNestedNames {
-			t.Errorf("%d schemas: has the nested alias: %t", length, got)
+			t.Errorf("Render with %d schemas: nested alias declared = %t, want %t", length, got, wantsNestedNames)
 		}
 		warnings := strings.Join(a.Warnings, "\n")
 		warnsAboutNames := strings.Contains(warnings, "lacks deprecated aliases")
 		if warnsAboutNames == wantsNestedNames || strings.Contains(warnings, "raw JSON") {
-			t.Errorf("%d schemas: wrong warnings: %q", length, warnings)
+			t.Errorf("Render with %d schemas: warnings = %q, want none about raw JSON, and one about omitted aliases = %t", length, warnings, !wantsNestedNames)
 		}
 	}
 }

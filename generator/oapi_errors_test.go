@@ -25,10 +25,10 @@ func TestOapiCodegenErrorsNameTheSchema(t *testing.T) {
 			OutputOptions: codegen.OutputOptions{SkipPrune: true},
 		})
 		if err == nil {
-			t.Fatalf("%s: no error", schemas)
+			t.Fatalf("oapi-codegen accepted %s, want an error", schemas)
 		}
 		if match := pattern.FindStringSubmatch(err.Error()); match == nil || match[1] != "Pet" {
-			t.Errorf("%s does not find Pet in %q", pattern, err)
+			t.Errorf("pattern %s did not capture Pet in the error %q", pattern, err)
 		}
 	}
 }

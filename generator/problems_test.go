@@ -14,7 +14,7 @@ func expectErrors(t *testing.T, spec string, c generator.Config, want ...string)
 	t.Helper()
 	_, err := generator.Analyze([]byte(spec), c)
 	if err == nil {
-		t.Fatal("no error")
+		t.Fatal("Analyze succeeded, want an error")
 	}
 	expectLines(t, strings.Split(err.Error(), "\n"), want)
 }

@@ -18,7 +18,7 @@ func TestFieldsThatFollowFromTheRule(t *testing.T) {
 		"commit": {true, false}, "makeTable": {false, false}, "updateIndex": {true, true}, "dropIndex": {false, true}, "createJob": {false, true},
 	} {
 		if op, _ := a.Plan.Find(id); op.StateUnknown != want.isCommit || len(op.StoredFields) > 0 != want.hasStoredFields {
-			t.Errorf("%s: StateUnknown is %t, and StoredFields is %q", id, op.StateUnknown, op.StoredFields)
+			t.Errorf("%s: StateUnknown = %t, StoredFields = %q; want %+v", id, op.StateUnknown, op.StoredFields, want)
 		}
 	}
 }
@@ -30,6 +30,6 @@ func TestIcebergIDWithSegmentsAfterThePrefix(t *testing.T) {
 		"components:\n  schemas:", "components:\n  schemas:\n    IcebergErrorResponse: {type: object}")
 	code := generateCode(t, spec, catalogConfig(t, "only: [updateTable, getTable]"))
 	if !strings.Contains(singleSpaced(code), `ID: "updateTable"`) || strings.Contains(code, "runtime.Rule{") {
-		t.Errorf("want updateTable without a rule in\n%s", code)
+		t.Errorf("generated code must contain updateTable without a rule, got:\n%s", code)
 	}
 }

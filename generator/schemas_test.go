@@ -47,7 +47,7 @@ func expectCode(t *testing.T, spec string, c generator.Config, want string, warn
 	}
 	for part := range strings.SplitSeq(want, "|") {
 		if !strings.Contains(code, part) {
-			t.Errorf("the code lacks %q:\n%s", part, code)
+			t.Errorf("generated code does not contain %q:\n%s", part, code)
 		}
 	}
 	expectLines(t, a.Warnings, warnings)
@@ -56,11 +56,11 @@ func expectCode(t *testing.T, spec string, c generator.Config, want string, warn
 func expectLines(t *testing.T, got, want []string) {
 	t.Helper()
 	if len(got) != len(want) {
-		t.Fatalf("got %q, want %q", got, want)
+		t.Fatalf("got messages %q, want %q", got, want)
 	}
 	for i := range want {
 		if !strings.Contains(got[i], want[i]) {
-			t.Errorf("got %q, want %q", got[i], want[i])
+			t.Errorf("message %d = %q, want it to contain %q", i, got[i], want[i])
 		}
 	}
 }

@@ -88,7 +88,7 @@ func TestHeavySpellings(t *testing.T) {
 		for _, schema := range group[1:] {
 			for i, got := range typesAndChecks(t, schema) {
 				if got != want[i] {
-					t.Errorf("%s: got %s, want %s", schema, got, want[i])
+					t.Errorf("schema %s generated %s, want %s", schema, got, want[i])
 				}
 			}
 		}
@@ -109,7 +109,7 @@ func typesAndChecks(t *testing.T, schema string) (lines []string) {
 	c.ValidateRequests = true
 	a, files, err := generator.Render([]byte(strings.ReplaceAll(specForSpellings, "SCHEMA", schema)), c)
 	if err != nil {
-		t.Fatalf("%s: %v", schema, err)
+		t.Fatalf("Render(%s): %v", schema, err)
 	}
 	result := "AddResponse"
 	for _, file := range files {
@@ -161,14 +161,14 @@ func TestSpellingsKeepReleasedTypes(t *testing.T) {
 		spec := strings.ReplaceAll(specForSpellings, "SCHEMA", strings.ReplaceAll(schema, "@", "#/components/schemas/"))
 		_, files, err := generator.Render([]byte(spec+"    AnyValue: {nullable: true}\n"), c)
 		if err != nil {
-			t.Fatalf("%s: %v", schema, err)
+			t.Fatalf("Render(%s): %v", schema, err)
 		}
 		var words []string
 		for _, file := range files {
 			words = append(words, strings.Fields(string(file.Text))...)
 		}
 		if !strings.Contains(strings.Join(words, " "), want) {
-			t.Errorf("%s: the code lacks %s", schema, want)
+			t.Errorf("Render(%s): generated code does not contain %q", schema, want)
 		}
 	}
 }

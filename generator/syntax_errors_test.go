@@ -116,7 +116,7 @@ func checkTypos(t *testing.T, file, text string, count int, load func(text strin
 			remaining--
 			want := regexp.MustCompile(fmt.Sprintf(`%s:( line )?(%d: invalid YAML|\d+: invalid YAML.* and line %[2]d\b)`, file, i+1))
 			if err := load(broken); !want.MatchString(fmt.Sprint(err)) {
-				t.Errorf("%s on line %d, %q: %v", typo.name, i+1, changed[i], err)
+				t.Errorf("%s on line %d (%q): error = %v, want a match for %s", typo.name, i+1, changed[i], err, want)
 			}
 		}
 	}
@@ -152,11 +152,11 @@ func TestTruncatedSpecShowsTwentyErrors(t *testing.T) {
 	_, err := generator.Analyze([]byte(truncated), defaultConfig())
 	var joined interface{ Unwrap() []error }
 	if !errors.As(err, &joined) || !errors.As(err, new(*document.Error)) {
-		t.Fatalf("got %v, want a list of *document.Error", err)
+		t.Fatalf("Analyze error = %v, want a list of *document.Error", err)
 	}
 	total := len(joined.Unwrap())
 	want := fmt.Sprintf("and %d more (%d errors in total)", total-20, total)
 	if lines := strings.Split(err.Error(), "\n"); len(lines) != 21 || lines[20] != want {
-		t.Errorf("got %d lines ending in %q, want 21 ending in %q", len(lines), lines[len(lines)-1], want)
+		t.Errorf("Analyze error has %d lines ending in %q, want 21 ending in %q", len(lines), lines[len(lines)-1], want)
 	}
 }

@@ -17,7 +17,7 @@ func TestDemo(t *testing.T) {
 	t.Setenv("TMPDIR", temporary)
 	var out strings.Builder
 	if status := run(&out); status != 0 {
-		t.Errorf("exit status %d", status)
+		t.Errorf("run() = %d, want 0", status)
 	}
 	for _, part := range []string{
 		"generated is up to date",
@@ -64,7 +64,7 @@ func TestDemoFails(t *testing.T) {
 	t.Setenv("PATH", "")
 	var out strings.Builder
 	if status := run(&out); status != 1 || !strings.Contains(out.String(), `FAILED: go list`) {
-		t.Errorf("exit status %d\n%s", status, &out)
+		t.Errorf("run() = %d, want 1 and a go list failure; output:\n%s", status, &out)
 	}
 }
 
@@ -110,7 +110,7 @@ func TestDemonstrateRetriesFindsFaults(t *testing.T) {
 			var out strings.Builder
 			err := demonstrateRetries(t.Context(), &out, server.URL)
 			if got := fmt.Sprint(err); c.want == "" && err != nil || !strings.Contains(got, c.want) {
-				t.Errorf("%v\n%s", err, &out)
+				t.Errorf("demonstrateRetries() error = %v, want %q; output:\n%s", err, c.want, &out)
 			}
 		})
 	}

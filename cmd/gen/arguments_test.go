@@ -17,7 +17,7 @@ func TestSpecAsArgument(t *testing.T) {
 		"openapi", "-", "--validate api.yaml --models 2",
 	} {
 		if r := gen(spec, strings.Fields(line)...); r.code != exitOK {
-			t.Errorf("gen %s: %+v", line, r)
+			t.Errorf("gen %s = %+v, want success", line, r)
 		}
 	}
 	for line, want := range map[string]string{
@@ -39,7 +39,7 @@ func TestSpecAsArgument(t *testing.T) {
 		"-x":                       "unknown shorthand flag",
 	} {
 		if r := gen("", strings.Fields(line)...); r.code != exitError || !strings.Contains(r.stderr, want) {
-			t.Errorf("gen %s: %+v, want %q", line, r, want)
+			t.Errorf("gen %s = %+v, want an error containing %q", line, r, want)
 		}
 	}
 }

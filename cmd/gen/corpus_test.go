@@ -22,7 +22,7 @@ func TestCorpusInit(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
 			if r := gen("", "init", "--dir", dir, "--spec", upstream.Path(t, name)); r.code != exitOK || strings.Contains(r.stderr, "raw JSON") {
-				t.Fatalf("%+v", r)
+				t.Fatalf("gen init = %+v, want success without raw JSON warnings", r)
 			}
 			build := exec.CommandContext(t.Context(), "go", "build", "./...")
 			build.Dir, build.Env = dir, append(os.Environ(), "GOWORK=off")

@@ -50,10 +50,10 @@ func TestInitErrors(t *testing.T) {
 			}
 			r := gen("", append([]string{"init", "--dir", dir, "--spec", icebergSpec}, test.args...)...)
 			if r.code != exitError || !strings.Contains(r.stderr, test.want) {
-				t.Errorf("%+v, want %q", r, test.want)
+				t.Errorf("gen init = %+v, want an error containing %q", r, test.want)
 			}
 			if after, err := os.ReadDir(dir); err != nil || len(after) != len(before) {
-				t.Errorf("init wrote %v (%v)", after, err)
+				t.Errorf("directory after the failed gen init = %v (error: %v), want it unchanged", after, err)
 			}
 		})
 	}

@@ -42,11 +42,11 @@ func TestHeavyInputOverTheSizeLimit(t *testing.T) {
 		{"report", "--spec", payments, "--doc-comments", "summaries", "--summaries", huge},
 	} {
 		if r := gen("", args...); r.code != exitError || !strings.Contains(r.stderr, huge+tooLarge) {
-			t.Errorf("%v: %+v", args, r)
+			t.Errorf("gen %v = %+v, want a size limit error", args, r)
 		}
 	}
 	if _, err := generator.ParseSpec("api", make([]byte, sizeLimit+1)); err == nil || err.Error() != "api"+tooLarge {
-		t.Errorf("ParseSpec: %v", err)
+		t.Errorf("ParseSpec error = %v, want %q", err, "api"+tooLarge)
 	}
 }
 
@@ -54,12 +54,12 @@ func TestHeavyStandardInputStopsAtTheSizeLimit(t *testing.T) {
 	t.Parallel()
 	data := make([]byte, sizeLimit+100)
 	if _, err := generator.ReadSpec("-", bytes.NewReader(data[:sizeLimit])); err != nil {
-		t.Errorf("at the limit: %v", err)
+		t.Errorf("ReadSpec at the size limit: error = %v, want nil", err)
 	}
 	stdin := bytes.NewReader(data)
 	_, err := generator.ReadSpec("-", stdin)
 	if err == nil || err.Error() != "standard input"+tooLarge || stdin.Len() == 0 {
-		t.Errorf("over the limit: %v, with %d bytes unread", err, stdin.Len())
+		t.Errorf("ReadSpec over the size limit: error = %v with %d bytes unread, want a size error before the end of the input", err, stdin.Len())
 	}
 }
 

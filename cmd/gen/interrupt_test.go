@@ -25,7 +25,7 @@ func TestSignalDuringWrite(t *testing.T) {
 	out := filepath.Join(t.TempDir(), "out")
 	args := []string{"--spec", payments, "--out", out}
 	if r := gen("", append(args, "--package", "old")...); r.code != exitOK {
-		t.Fatalf("%+v", r)
+		t.Fatalf("gen --package old = %+v, want success", r)
 	}
 	// gen reads this file to find out whether it generated it, and blocks until the test writes to it.
 	pipe := filepath.Join(out, "gone.gen.go")
@@ -51,10 +51,10 @@ func TestSignalDuringWrite(t *testing.T) {
 	}
 	writer.Close()
 	if err := cmd.Wait(); err != nil {
-		t.Errorf("gen: %v", err)
+		t.Errorf("gen exited with %v, want it to finish writing", err)
 	}
 	if r := gen("", append([]string{"check", "--package", "new"}, args...)...); r.code != exitOK {
-		t.Errorf("check: %+v", r)
+		t.Errorf("gen check after the signal = %+v, want success", r)
 	}
 }
 
@@ -63,7 +63,7 @@ func TestFilesOfAKilledRun(t *testing.T) {
 	out := filepath.Join(t.TempDir(), "out")
 	args := []string{"--spec", payments, "--out", out}
 	if r := gen("", args...); r.code != exitOK {
-		t.Fatalf("%+v", r)
+		t.Fatalf("gen = %+v, want success", r)
 	}
 	if err := os.Rename(filepath.Join(out, "models.gen.go"), filepath.Join(out, ".models.gen.go.new")); err != nil {
 		t.Fatal(err)
@@ -71,12 +71,12 @@ func TestFilesOfAKilledRun(t *testing.T) {
 	r := gen("", append([]string{"check"}, args...)...)
 	want := out + "/.models.gen.go.new: left by a run that was interrupted\n" + out + "/models.gen.go: missing\n"
 	if r.code != exitFindings || r.stdout != want {
-		t.Errorf("check: %+v", r)
+		t.Errorf("gen check = %+v, want findings %q", r, want)
 	}
 	if r := gen("", args...); r.code != exitOK {
-		t.Fatalf("%+v", r)
+		t.Fatalf("gen after the killed run = %+v, want success", r)
 	}
 	if r := gen("", append([]string{"check"}, args...)...); r.code != exitOK {
-		t.Errorf("check after a run: %+v", r)
+		t.Errorf("gen check after regenerating = %+v, want success", r)
 	}
 }

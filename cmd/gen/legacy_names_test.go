@@ -71,7 +71,7 @@ func TestHeavyEarlierNamesOfTheTeam(t *testing.T) {
 			}
 			for _, command := range []string{"generate", "check"} {
 				if r := gen(describedTask, command, "--spec", "-", "--models", "2", "--out", out, "--package", "api"); r.code != exitOK {
-					t.Fatalf("%s: %+v", command, r)
+					t.Fatalf("gen %s = %+v, want success", command, r)
 				}
 			}
 			models, err := os.ReadFile(filepath.Join(out, "models.gen.go"))
@@ -80,7 +80,7 @@ func TestHeavyEarlierNamesOfTheTeam(t *testing.T) {
 			}
 			for _, declaration := range []string{constant, typeName, method, released} {
 				if got := strings.Contains(string(models), declaration); got == slices.Contains(c.omitted, declaration) {
-					t.Errorf("the code has %q: %t", declaration, got)
+					t.Errorf("generated code contains %q = %t, want %t", declaration, got, !got)
 				}
 			}
 		})
@@ -114,7 +114,7 @@ and      1 deprecated alias, which --format json lists
 			t.Errorf("%s: got\n%s\nwant\n%s", c.new, text, c.want)
 		}
 		if r := gen(new, "diff", old, "-", "--models", "2", "--format", "json"); !strings.Contains(r.stdout, `"symbol": "GetTaskResponse`) {
-			t.Errorf("%s: the JSON lacks the aliases: %+v", c.new, r)
+			t.Errorf("%s: gen diff --format json = %+v, want it to list the aliases", c.new, r)
 		}
 	}
 }

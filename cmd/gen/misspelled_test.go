@@ -30,7 +30,7 @@ paths:
 	}
 	for _, want := range wants {
 		if !strings.Contains(r.stderr, want) {
-			t.Errorf("no warning has %s", want)
+			t.Errorf("gen printed no warning containing %q", want)
 		}
 	}
 	if strings.Count(r.stderr, "unknown key") != len(wants) || !strings.Contains(r.stderr, "shop.yaml:5:") {

@@ -54,7 +54,7 @@ func generatedCode(t *testing.T, args ...string) (string, result) {
 	r := gen("", append(args, "--out", out)...)
 	files, err := os.ReadDir(out)
 	if r.code != exitOK || err != nil {
-		t.Fatalf("%+v, %v", r, err)
+		t.Fatalf("gen = %+v, ReadDir error = %v; want success", r, err)
 	}
 	for _, file := range files {
 		text, _ := os.ReadFile(filepath.Join(out, file.Name()))
@@ -119,11 +119,11 @@ func TestOverlaysBehindReferences(t *testing.T) {
 			code, r := generatedCode(t, "--config", config)
 			for _, want := range c.want {
 				if !strings.Contains(code, want) {
-					t.Errorf("the code lacks %s", want)
+					t.Errorf("generated code does not contain %q", want)
 				}
 			}
 			if c.absent != "" && strings.Contains(code, c.absent) || strings.Contains(r.stderr, "ignored") {
-				t.Errorf("the code has %s, or a part is ignored: %+v", c.absent, r)
+				t.Errorf("want generated code without %q and no warning about ignored fields; gen = %+v", c.absent, r)
 			}
 		})
 	}
@@ -136,7 +136,7 @@ func TestFieldBesideReferenceGetsWarning(t *testing.T) {
 	writeFile(t, filepath.Join(dir, "shop.yaml"), strings.Replace(splitSpec, "responses/Alias'", "responses/Alias', description: d, headers: {}", 1))
 	writeFile(t, filepath.Join(dir, "parts", "orders.yaml"), ordersFile)
 	if _, r := generatedCode(t, "--config", config); strings.Count(r.stderr, "ignored") != 1 || !strings.Contains(r.stderr, "headers is ignored because it is next to a $ref") {
-		t.Errorf("%+v", r)
+		t.Errorf("gen = %+v, want exactly one warning that headers is ignored", r)
 	}
 }
 
@@ -236,7 +236,7 @@ func TestBrokenReferenceIsNotBlamedOnTheOverlay(t *testing.T) {
 		dir, config := sharedShop(t, action, action)
 		writeFile(t, filepath.Join(dir, "shop.yaml"), strings.Replace(sharedSpec, "parts/orders.yaml#/paths/~1orders", broken, 1))
 		if r := gen("", "--config", config); r.code == exitOK || strings.Count(r.stderr, "shop.yaml:4:") != 1 || strings.Contains(r.stderr, "matches nothing") {
-			t.Errorf("%+v", r)
+			t.Errorf("gen with $ref %s = %+v, want one error in shop.yaml that doesn't blame the overlay", broken, r)
 		}
 	}
 }

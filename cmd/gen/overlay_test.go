@@ -60,7 +60,7 @@ func TestOverlays(t *testing.T) {
 	t.Parallel()
 	dir, config := newShop(t, shopOverlay, overlayHead+"  - {target: '$.paths[\"/gifts\"].post.operationId', update: donate}\n")
 	if r := gen("", "--config", config); r.code != exitOK || !strings.Contains(r.stdout, "2 operations") || r.stderr != "" {
-		t.Fatalf("generate: %+v", r)
+		t.Fatalf("gen = %+v, want 2 operations and no warnings", r)
 	}
 	code, err := os.ReadFile(filepath.Join(dir, "api", "server.gen.go"))
 	if err != nil {
@@ -72,13 +72,13 @@ func TestOverlays(t *testing.T) {
 		}
 	}
 	if r := gen("", "report", "--config", config); r.code != exitOK || !strings.Contains(r.stdout, "donate") {
-		t.Errorf("report: %+v", r)
+		t.Errorf("gen report = %+v, want the operation ID donate from the overlay", r)
 	}
 	if r := gen("", "check", "--config", config); r.code != exitOK {
-		t.Errorf("check: %+v", r)
+		t.Errorf("gen check = %+v, want success", r)
 	}
 	if r := gen("", "check", "--config", config, "--overlays", filepath.Join(dir, "ours/a.yaml")); r.code != exitFindings {
-		t.Errorf("check without the second overlay: %+v", r)
+		t.Errorf("gen check without the second overlay = %+v, want findings", r)
 	}
 }
 
@@ -88,15 +88,15 @@ func TestDiffAppliesOverlays(t *testing.T) {
 	current := filepath.Join(dir, "shop.yaml")
 	r := gen(strings.Replace(shopSpec, "name: {type: string}", "name: {type: integer}", 1), "diff", "--config", config, current, "-")
 	if r.code != exitOK || !strings.Contains(r.stdout, "give") || !strings.Contains(r.stdout, "schemas.Gift") {
-		t.Errorf("a change that affects the overlay: %+v", r)
+		t.Errorf("gen diff = %+v, want it to report the overlay's operation and schema", r)
 	}
 	other := strings.Replace(shopSpec, "delete:", "put:", 1)
 	if r := gen(other, "diff", "--config", config, current, "-"); r.code != exitError || !strings.Contains(r.stderr, "a.yaml:14:13: ") {
-		t.Errorf("a target that the new spec lacks: %+v", r)
+		t.Errorf("gen diff with an overlay target missing from the new spec = %+v, want an error in a.yaml", r)
 	}
 	// The user has already adapted the overlay to the new spec.
 	if r := gen(other, "diff", "--config", config, "-", current); r.code != exitOK {
-		t.Errorf("a target that the old spec lacks: %+v", r)
+		t.Errorf("gen diff with an overlay target missing from the old spec = %+v, want success", r)
 	}
 }
 
@@ -131,6 +131,6 @@ func TestOverlayErrors(t *testing.T) {
 	}
 	_, config := newShop(t)
 	if r := gen("", "--config", config, "--overlays", "missing.yaml"); r.code != exitError || !strings.Contains(r.stderr, "overlay: open missing.yaml") {
-		t.Errorf("a missing file: %+v", r)
+		t.Errorf("gen with a missing overlay = %+v, want an error that names the file", r)
 	}
 }

@@ -56,7 +56,7 @@ func TestCommandsNameTheSettingsAbove(t *testing.T) {
 			t.Chdir(dir)
 			r := gen("", strings.Fields(test.args)...)
 			if r.code != test.code {
-				t.Errorf("%+v, want exit code %d", r, test.code)
+				t.Errorf("gen = %+v, want exit code %d", r, test.code)
 			}
 			checkFragments(t, filepath.ToSlash(r.stderr), test.want)
 		})

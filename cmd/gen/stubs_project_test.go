@@ -52,7 +52,7 @@ func newStubsProject(t *testing.T, module string, settings ...string) *stubsProj
 	p := &stubsProject{t: t, dir: filepath.Join(module, filepath.Base(t.Name()))}
 	p.settings = append([]string{"--out", p.path("api"), "--package", "api"}, settings...)
 	if r := p.gen("generate"); r.code != exitOK {
-		t.Fatalf("%+v", r)
+		t.Fatalf("gen generate = %+v, want success", r)
 	}
 	return p
 }
@@ -77,7 +77,7 @@ func (p *stubsProject) stubs(dir string, args ...string) string {
 	before := p.snapshot()
 	r := p.gen("stubs", append(args, "--dir", p.path(dir))...)
 	if r.code != exitOK || r.stderr != "" {
-		p.t.Fatalf("%+v", r)
+		p.t.Fatalf("gen stubs = %+v, want success without warnings", r)
 	}
 	after := p.snapshot()
 	for name, text := range before {

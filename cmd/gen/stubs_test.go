@@ -28,7 +28,7 @@ func TestStubsFirstAndLaterRuns(t *testing.T) {
 	}
 	checkFragments(t, p.stubs("server", "--all"), "created server/create_payment.go\n", "!add its line")
 	if r := p.gen("check"); r.code != exitOK {
-		t.Errorf("%+v", r)
+		t.Errorf("gen check = %+v, want success", r)
 	}
 }
 
@@ -177,10 +177,10 @@ func TestStubsErrorsWriteNothing(t *testing.T) {
 			before := p.snapshot()
 			r := p.gen("stubs", split("--dir $DIR/server "+test.args)...)
 			if r.code != exitError || !strings.Contains(r.stderr, test.want) {
-				t.Errorf("%+v, want %q", r, test.want)
+				t.Errorf("gen stubs = %+v, want an error containing %q", r, test.want)
 			}
 			if !maps.Equal(before, p.snapshot()) {
-				t.Error("the project changed")
+				t.Error("the failed gen stubs run modified the project, want it unchanged")
 			}
 		})
 	}

@@ -67,7 +67,7 @@ func TestPrintedOverlayDecodesEachFormSpelling(t *testing.T) {
 			files := map[string]string{"api.yaml": refundsSpec(bodyOf(mediaType, refundForm))}
 			before, after := applyPrintedOverlay(t, files, "); to get a struct, ")
 			if !strings.Contains(before, "Body []byte") {
-				t.Errorf("the body's Go type has changed:\n%s", before)
+				t.Errorf("want Body []byte without the overlay, got:\n%s", before)
 			}
 			if after != want {
 				t.Errorf("the overlay gives\n%s\nwant\n%s", after, want)

@@ -76,6 +76,6 @@ components:
 	code, r := generateFrom(t, specWith(unchanged+blocks[1]))
 	expectWarning(t, r, "", "")
 	if !strings.Contains(code, "type Entries = []Node") || !strings.Contains(code, "Children nullable.Nullable[[]Node]") {
-		t.Errorf("the tree has lost its types:\n%s", code)
+		t.Errorf("want typed Entries and Children in the generated code, got:\n%s", code)
 	}
 }

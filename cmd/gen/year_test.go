@@ -20,7 +20,7 @@ func TestCorpusMaintainersYear(t *testing.T) {
 	dir := t.TempDir()
 	r := gen("", "init", "--generate", "--dir", dir, "--spec", upstream.Path(t, "iceberg-1.11.0.yaml"))
 	if r.code != exitOK {
-		t.Fatalf("%+v", r)
+		t.Fatalf("gen init --generate = %+v, want success", r)
 	}
 	copyFile := func(from, to string) { writeFile(t, filepath.Join(dir, to), readText(t, from)) }
 	copyFile("testdata/year/main.go", "main.go")
@@ -71,7 +71,7 @@ func keyedOperations(t *testing.T, config string) (ids []string) {
 	}
 	r := gen("", "report", "--format", "json", "--config", config)
 	if err := json.Unmarshal([]byte(r.stdout), &report); err != nil {
-		t.Fatalf("%v: %+v", err, r)
+		t.Fatalf("decoding the output of gen report: %v; result: %+v", err, r)
 	}
 	for _, op := range report.Operations {
 		if op.Idempotent {

@@ -79,7 +79,7 @@ func TestOwnRoutesAreUnchanged(t *testing.T) {
 	}
 	for _, status := range []int{200, 201, 400, 401, 404, 405} {
 		if !statuses[status] {
-			t.Errorf("no request has got %d", status)
+			t.Errorf("no request returned %d, want at least one", status)
 		}
 	}
 }
@@ -91,7 +91,7 @@ func TestCatalogIsBehindTheToken(t *testing.T) {
 	e, db := newTestApp(t, true)
 	const refusal = `{"error":{"message":"invalid or expired jwt","type":"NotAuthorizedException","code":401}}`
 	if w := send(e, "GET /api/v1/namespaces", "invalid"); w.Code != http.StatusUnauthorized || w.Body.String() != refusal {
-		t.Errorf("without a valid token: %s", describe(w))
+		t.Errorf("GET with an invalid token returned %s, want 401 %s", describe(w), refusal)
 	}
 	send(e, `POST /api/v1/namespaces {"namespace":["sales"]}`, tokenOf(t, "ana"))
 	w := send(e, `POST /api/v1/namespaces/sales/tables {"name":"orders","schema":{"type":"struct","fields":[]}}`, tokenOf(t, "ben"))
@@ -120,7 +120,7 @@ func TestRollbackKeepsTheFile(t *testing.T) {
 	}
 	folders, _ := filepath.Glob(dir + "/*/metadata")
 	if files, _ := filepath.Glob(dir + "/*/metadata/*"); len(folders) != 2 || len(files) != 2 {
-		t.Errorf("two creations have left the folders %v with the files %v, want two files", folders, files)
+		t.Errorf("two create attempts left directories %v and files %v, want two of each", folders, files)
 	}
 }
 
@@ -130,7 +130,7 @@ func TestNameWithNULIsAnotherName(t *testing.T) {
 	send(e, `POST /api/v1/namespaces {"namespace":["sales"]}`, tokenOf(t, "ana"))
 	for _, request := range []string{"DELETE /api/v1/namespaces/sales%00", "GET /api/v1/namespaces/sales/tables/t%00"} {
 		if w := send(e, request, tokenOf(t, "ana")); w.Code != http.StatusNotFound {
-			t.Errorf("%s: %s", request, describe(w))
+			t.Errorf("%s returned %s, want 404", request, describe(w))
 		}
 	}
 }

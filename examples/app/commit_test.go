@@ -173,7 +173,7 @@ func TestCommitThatLosesEveryRound(t *testing.T) {
 		n.send(fill(setProperty(winners[len(winners)-1])), nil)
 	})
 	if w.Code != http.StatusServiceUnavailable || w.Header().Get("Retry-After") == "" || len(winners) != maxRounds {
-		t.Errorf("after %d rounds: %s", len(winners), describe(w))
+		t.Errorf("commit returned %s after %d rounds, want 503 with Retry-After after %d", describe(w), len(winners), maxRounds)
 	}
 	slices.Sort(winners)
 	if got, want := n.content(t), fmt.Sprint(" a.t", winners); got != want {
@@ -194,7 +194,7 @@ func TestDatabaseErrorEndsTheCommit(t *testing.T) {
 			writes := 0
 			w := n.send(fill(request), func() { writes++ })
 			if w.Code != http.StatusInternalServerError || writes != 1 {
-				t.Errorf("after %d writes: %s", writes, describe(w))
+				t.Errorf("commit returned %s after %d writes, want 500 after 1", describe(w), writes)
 			}
 		}
 	}
@@ -216,7 +216,7 @@ func (n node) load(t *testing.T, namespace, name string) loadedTable {
 	t.Helper()
 	w := n.send("GET /namespaces/"+namespace+"/tables/"+name, nil)
 	if w.Code != http.StatusOK {
-		t.Fatalf("load %s.%s: %s", namespace, name, describe(w))
+		t.Fatalf("loading %s.%s returned %s, want 200", namespace, name, describe(w))
 	}
 	return testkit.Decode[loadedTable](t, w.Body.String())
 }

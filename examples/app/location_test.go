@@ -21,7 +21,7 @@ func TestTablesFollowNamespaceLocation(t *testing.T) {
 		{`/sales/tables {"name":"orders","schema":{"type":"struct","fields":[]}}`, `"location":"` + dir + "/own/"},
 	} {
 		if w := send(e, "POST /api/v1/namespaces"+step.request, tokenOf(t, "ana")); !strings.Contains(w.Body.String(), step.want) {
-			t.Errorf("%+v: %s", step, describe(w))
+			t.Errorf("POST /api/v1/namespaces%s returned %s, want a body containing %q", step.request, describe(w), step.want)
 		}
 	}
 }

@@ -95,7 +95,7 @@ func (n node) reset(t *testing.T) {
 	}
 	for _, request := range []string{`POST /namespaces {"namespace":["a"]}`, `POST /namespaces {"namespace":["b"]}`, create("a", "t")} {
 		if w := n.send(request, nil); w.Code != http.StatusOK {
-			t.Fatalf("%s: %s", request, describe(w))
+			t.Fatalf("%s returned %s, want 200", request, describe(w))
 		}
 	}
 }

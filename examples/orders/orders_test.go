@@ -158,7 +158,7 @@ func TestProtectAloneIsRefused(t *testing.T) {
 	guard, _ := start(t)
 	defer func() {
 		if message := fmt.Sprint(recover()); !strings.Contains(message, "share the keys of createOrder") {
-			t.Errorf("the panic is %s", message)
+			t.Errorf("Protect panicked with %q, want a message about shared keys", message)
 		}
 	}()
 	runtime.Protect(http.NewServeMux(), guard, api.Operations...)

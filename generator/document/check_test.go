@@ -80,7 +80,7 @@ func TestCheck(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			if strings.Count(whole, c.old) != 1 && c.old != "" {
-				t.Fatalf("%q must be in the spec once", c.old)
+				t.Fatalf("bad test case: %q must occur exactly once in the spec", c.old)
 			}
 			d, err := document.Parse("api", []byte(strings.Replace(whole, c.old, c.new, 1)))
 			if err != nil {
@@ -94,7 +94,7 @@ func TestCheck(t *testing.T) {
 				return
 			}
 			if _, ok := errors.AsType[*document.Error](err); !ok || err.Error() != "api:"+c.want {
-				t.Errorf("error\n got %v\nwant api:%s", err, c.want)
+				t.Errorf("Check() error:\n got %v\nwant api:%s", err, c.want)
 			}
 		})
 	}
@@ -122,7 +122,7 @@ func TestCheckRefs(t *testing.T) {
 				err = d.Check()
 			}
 			if c.want == "" && err != nil || c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)) {
-				t.Errorf("error %v, want %q", err, c.want)
+				t.Errorf("Check() error = %v, want %q", err, c.want)
 			}
 		})
 	}
@@ -151,7 +151,7 @@ func TestRemoveProse(t *testing.T) {
 			got = string(n.JSON())
 		}
 		if got != want {
-			t.Errorf("%s\n got %s\nwant %s", place, got, want)
+			t.Errorf("%s after RemoveProse:\n got %s\nwant %s", place, got, want)
 		}
 	}
 }
@@ -190,7 +190,7 @@ func TestWalkStructureVisitsEveryObject(t *testing.T) {
 	visited := map[document.Pointer]bool{}
 	d.WalkStructure(func(p document.Pointer, n *document.Node) {
 		if visited[p] || n != d.Lookup(p) {
-			t.Errorf("%s was visited twice, or with another node", p)
+			t.Errorf("WalkStructure visited %s twice or with the wrong node", p)
 		}
 		visited[p] = true
 	})
@@ -210,11 +210,11 @@ func TestWalkStructureVisitsEveryObject(t *testing.T) {
 		"/components/securitySchemes/o", "/components/securitySchemes/o/flows", "/components/securitySchemes/o/flows/password",
 	} {
 		if !visited[p] {
-			t.Errorf("%s was not visited", p)
+			t.Errorf("WalkStructure did not visit %s", p)
 		}
 		delete(visited, p)
 	}
 	for p := range visited {
-		t.Errorf("%s was visited, but is not an object of OpenAPI", p)
+		t.Errorf("WalkStructure visited %s, which is not an OpenAPI object", p)
 	}
 }

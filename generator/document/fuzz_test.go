@@ -22,7 +22,7 @@ func FuzzParse(f *testing.F) {
 		d, err := document.Parse("api", source)
 		if err != nil {
 			if fault, ok := errors.AsType[*document.Error](err); !ok || fault.Problem == "" || fault.File != "api" {
-				t.Fatalf("unexpected error: %#v", err)
+				t.Fatalf("Parse or Check returned %#v, want a *document.Error with a problem and a file", err)
 			}
 			return
 		}
@@ -33,10 +33,10 @@ func FuzzParse(f *testing.F) {
 		}
 		again, err := document.Parse("api", text)
 		if err != nil {
-			t.Fatalf("reading the JSON: %v\n%s", err, text)
+			t.Fatalf("Parse rejected the output of Node.JSON: %v\n%s", err, text)
 		}
 		if got := again.Root.JSON(); string(got) != string(text) {
-			t.Fatalf("the JSON has another meaning\n%s\n%s", text, got)
+			t.Fatalf("JSON changed after a round trip through Parse:\n got %s\nwant %s", got, text)
 		}
 	})
 }

@@ -44,7 +44,7 @@ func TestParseErrors(t *testing.T) {
 			t.Parallel()
 			d, err := document.Parse("api", []byte(c.source))
 			if _, ok := errors.AsType[*document.Error](err); !ok || d != nil || err.Error() != c.want {
-				t.Errorf("Parse = %v, %v\nwant %s", d, err, c.want)
+				t.Errorf("Parse() = %v, %v\nwant nil, %s", d, err, c.want)
 			}
 		})
 	}
@@ -74,7 +74,7 @@ func TestParseKeepsAllValues(t *testing.T) {
 				t.Fatal(err)
 			}
 			if diff := cmp.Diff(c.want, string(d.Root.JSON())); diff != "" {
-				t.Errorf("(-want +got)\n%s", diff)
+				t.Errorf("JSON() after Parse mismatch (-want +got):\n%s", diff)
 			}
 		})
 	}
@@ -94,7 +94,7 @@ func TestPositions(t *testing.T) {
 		"/nowhere":    "api:1:1: wrong (at #/nowhere)",
 	} {
 		if got := d.Errorf(pointer, "%s", "wrong").Error(); got != want {
-			t.Errorf("got %s, want %s", got, want)
+			t.Errorf("Errorf(%q) = %q, want %q", pointer, got, want)
 		}
 	}
 	d, err = document.Parse("api", []byte("{\"a\": {\n\t\"b\" : [1,\n\n  \"x\"\r\n]},\n\n \"c\":\nnull}"))
@@ -103,7 +103,7 @@ func TestPositions(t *testing.T) {
 	}
 	for pointer, want := range map[document.Pointer]string{"/a": "1:7", "/a/b": "2:8", "/a/b/1": "4:3", "/c": "8:1"} {
 		if n := d.Lookup(pointer); fmt.Sprintf("%d:%d", n.Line, n.Column) != want {
-			t.Errorf("%s is at %d:%d, want %s", pointer, n.Line, n.Column, want)
+			t.Errorf("Lookup(%q) is at %d:%d, want %s", pointer, n.Line, n.Column, want)
 		}
 	}
 }
@@ -112,10 +112,10 @@ func TestPointer(t *testing.T) {
 	t.Parallel()
 	p := document.Pointer("").To("paths", "/a~b/{c}").Index(0).To("")
 	if want := document.Pointer("/paths/~1a~0b~1{c}/0/"); p != want || p.Ref() != "#"+string(want) {
-		t.Errorf("%s, want %s", p, want)
+		t.Errorf("pointer built with To and Index = %q with Ref() %q, want %q and the same after a #", p, p.Ref(), want)
 	}
 	if diff := cmp.Diff([]string{"paths", "/a~b/{c}", "0", ""}, p.Tokens()); diff != "" {
-		t.Errorf("tokens (-want +got)\n%s", diff)
+		t.Errorf("Tokens() mismatch (-want +got):\n%s", diff)
 	}
 	d, err := document.Parse("api.yaml", []byte("a/b: [x, {'': y, '0': z}]\n"))
 	if err != nil {
@@ -125,7 +125,7 @@ func TestPointer(t *testing.T) {
 		"/a~1b/0": "x", "/a~1b/1/": "y", "/a~1b/1/0": "z", "/a/b/0": "", "/a~1b/2": "", "/a~1b/-1": "", "/a~1b/x": "", "/a~1b/0/0": "",
 	} {
 		if got := d.Lookup(pointer).Str(); got != want {
-			t.Errorf("%s: %q, want %q", pointer, got, want)
+			t.Errorf("Lookup(%q) = %q, want %q", pointer, got, want)
 		}
 	}
 }

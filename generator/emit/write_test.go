@@ -44,7 +44,7 @@ func expectFiles(t *testing.T, dir string, want map[string]string) {
 		got[entry.Name()] = string(text)
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("files (-want +got)\n%s", diff)
+		t.Errorf("directory contents mismatch (-want +got):\n%s", diff)
 	}
 }
 
@@ -60,14 +60,14 @@ func TestWrite(t *testing.T) {
 	stale, err := FindStale(dir, generated)
 	want := []StaleFile{{".a.gen.go.new", Leftover}, {".gone.gen.go.new", Leftover}, {"a.gen.go", Differs}, {"b.gen.go", Missing}, {"gone.gen.go", Superfluous}}
 	if diff := cmp.Diff(want, stale); diff != "" || err != nil {
-		t.Errorf("Stale: %v (-want +got)\n%s", err, diff)
+		t.Errorf("FindStale() error = %v, want nil; stale files (-want +got):\n%s", err, diff)
 	}
 	for _, dir := range []string{dir, filepath.Join(dir, "new", "folder")} {
 		if err := Write(dir, generated); err != nil {
 			t.Fatal(err)
 		}
 		if stale, err := FindStale(dir, generated); err != nil || len(stale) > 0 {
-			t.Errorf("after Write: %v, %v", stale, err)
+			t.Errorf("FindStale() after Write = %v, %v; want no stale files", stale, err)
 		}
 	}
 	others["a.gen.go"], others["b.gen.go"], others["new"] = firstLine+"package other // new a", firstLine+"package other // new b", ""
@@ -87,7 +87,7 @@ func TestWriteRefuses(t *testing.T) {
 	} {
 		dir := newDir(t, test.files)
 		if err := Write(filepath.Join(dir, test.dir), generated); err == nil || !strings.Contains(err.Error(), test.want) {
-			t.Errorf("%v: %v, want %s", test.files, err, test.want)
+			t.Errorf("Write with existing files %v: error = %v, want %q", test.files, err, test.want)
 		}
 		want := map[string]string{}
 		for name, text := range test.files {

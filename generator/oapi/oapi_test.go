@@ -23,7 +23,7 @@ func TestConcurrentUse(t *testing.T) {
 	for _, tag := range []string{"first", "second", "third"} {
 		group.Go(func() {
 			if name := oapi.TypeName("a-pet"); name != "APet" {
-				t.Errorf("TypeName = %q", name)
+				t.Errorf("TypeName(a-pet) = %q, want APet", name)
 			}
 			spec, err := openapi3.NewLoader().LoadFromData([]byte(pet))
 			if err != nil {
@@ -39,7 +39,7 @@ func TestConcurrentUse(t *testing.T) {
 				},
 			}, func(op codegen.OperationDefinition) { operation += op.OperationId })
 			if err != nil || operation != "A" || !strings.Contains(code, "// "+tag) || !strings.Contains(code, "type APet ") {
-				t.Errorf("Generate: error %v, code\n%s", err, code)
+				t.Errorf("Generate: error = %v, operation = %q; want operation A, the comment %q and type APet in:\n%s", err, operation, tag, code)
 			}
 		})
 	}

@@ -19,16 +19,16 @@ func TestSelectors(t *testing.T) {
 	} {
 		for name := range strings.FieldsSeq(names) {
 			if got := mustBuild(t, withHeader(name), plan.Options{}).Operations[0].Selectors; len(got) != want {
-				t.Errorf("%s: selectors %v", name, got)
+				t.Errorf("header %s: Selectors = %v, want %d of them", name, got, want)
 			}
 			opposite := []plan.Options{{ComparedHeaders: []string{name}}, {IgnoredHeaders: []string{name}}}[want]
 			if got := mustBuild(t, withHeader(name), opposite).Operations[0].Selectors; len(got) == want {
-				t.Errorf("%s with %+v: selectors %v", name, opposite, got)
+				t.Errorf("header %s with %+v: Selectors = %v, want %d of them", name, opposite, got, 1-want)
 			}
 		}
 	}
 	if _, err := build(t, withHeader("X-Shop"), plan.Options{ComparedHeaders: []string{"X-Shoe"}}); err == nil || !strings.Contains(err.Error(), "X-Shoe") {
-		t.Errorf("a misspelled name: %v", err)
+		t.Errorf("Build with a misspelled header name: error = %v, want it to name X-Shoe", err)
 	}
 }
 
@@ -38,7 +38,8 @@ func TestRequiresAuth(t *testing.T) {
 	for own, want := range map[string]bool{"": true, "security: [], ": false, "security: [{}, {badge: []}], ": false} {
 		op := mustBuild(t, strings.Replace(withHeader("X-Badge"), "responses:", own+"responses:", 1)+schemes, plan.Options{}).Operations[0]
 		if op.RequiresAuth != want || len(op.Credentials)+len(op.Selectors) != 1 {
-			t.Errorf("%q: %t, credentials %v, selectors %v", own, op.RequiresAuth, op.Credentials, op.Selectors)
+			t.Errorf("operation with %q: RequiresAuth = %t, Credentials = %v, Selectors = %v; want %t and exactly one credential or selector",
+				own, op.RequiresAuth, op.Credentials, op.Selectors, want)
 		}
 	}
 }

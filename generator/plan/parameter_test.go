@@ -38,7 +38,7 @@ func TestParameters(t *testing.T) {
 		op := planOperation(t, "parameters: [{name: other, in: query, schema: {}}, {name: p, in: "+test.in+", "+test.text+"}]")
 		got, ok := op.Parameters[test.in+" p"]
 		if diff := cmp.Diff(test.want, got); diff != "" || !ok {
-			t.Errorf("%s, %s (-want +got)\n%s", test.in, test.text, diff)
+			t.Errorf("%s parameter with %s: plan is missing or differs (-want +got):\n%s", test.in, test.text, diff)
 		}
 	}
 }
@@ -58,7 +58,7 @@ func TestFormAsValues(t *testing.T) {
 		"schema: {type: array, items: {type: string}}":                                         true,
 	} {
 		if op := planOperation(t, "requestBody: {content: {application/x-www-form-urlencoded: {"+media+"}}}"); op.FormAsValues != want {
-			t.Errorf("%s: want %t", media, want)
+			t.Errorf("form with %s: FormAsValues = %t, want %t", media, op.FormAsValues, want)
 		}
 	}
 }

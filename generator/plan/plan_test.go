@@ -78,10 +78,10 @@ func TestDeclaredAt(t *testing.T) {
 			p := mustBuild(t, c.source, c.opts)
 			op := p.Operations[0]
 			if op.DeclaredAt != c.declaredAt || op.Idempotent != c.idempotent {
-				t.Errorf("declared at %q, idempotent %t", op.DeclaredAt, op.Idempotent)
+				t.Errorf("DeclaredAt = %q, Idempotent = %t; want %q, %t", op.DeclaredAt, op.Idempotent, c.declaredAt, c.idempotent)
 			}
 			if want := http.CanonicalHeaderKey(c.opts.Header); want != "" && p.KeyHeader != want {
-				t.Errorf("the header is %q", p.KeyHeader)
+				t.Errorf("KeyHeader = %q, want %q", p.KeyHeader, want)
 			}
 		})
 	}
@@ -105,13 +105,13 @@ func TestFinalStatuses(t *testing.T) {
 				t.Fatal(err)
 			}
 			if (runtime.IsFinal(code) || code/100 == 3) != list.final { // a redirect is final, except in Iceberg's spec
-				t.Errorf("%d: final is %t in the plan, but not in the runtime", code, list.final)
+				t.Errorf("status %d: final = %t in the plan, but runtime.IsFinal disagrees", code, list.final)
 			}
 		}
 	}
 	// After a 5xx, a 408 or a 499, the outcome is unknown.
 	if op := p.Operations[0]; len(op.FinalStatuses) != 292 || strings.Join(op.ReleasedStatuses, " ") != "401 403 419 421 425 429" {
-		t.Errorf("the plan has %d final statuses, and releases %v", len(op.FinalStatuses), op.ReleasedStatuses)
+		t.Errorf("got %d FinalStatuses and ReleasedStatuses %v, want 292 and [401 403 419 421 425 429]", len(op.FinalStatuses), op.ReleasedStatuses)
 	}
 }
 
@@ -121,18 +121,18 @@ func TestStatuses(t *testing.T) {
 	for extra, unknown := range map[string]bool{"": false, ", '500': {description: d}": true, ", '502': {description: d}": true, ", '504': {description: d}": true} {
 		op := mustBuild(t, post(strings.TrimSuffix(responses, "}")+extra+"}"), plan.Options{Also: []string{"a"}}).Operations[0]
 		if diff := cmp.Diff([]string{"2XX", "409"}, op.FinalStatuses); diff != "" {
-			t.Errorf("final (-want +got)\n%s", diff)
+			t.Errorf("FinalStatuses mismatch (-want +got):\n%s", diff)
 		}
 		if op.StateUnknown != unknown {
-			t.Errorf("%s: state unknown %t", extra, op.StateUnknown)
+			t.Errorf("extra response %q: StateUnknown = %t, want %t", extra, op.StateUnknown, unknown)
 		}
 	}
 	op := mustBuild(t, post(responses), plan.Options{}).Operations[0]
 	if len(op.FinalStatuses)+len(op.ReleasedStatuses) > 0 {
-		t.Errorf("an operation without a key has final statuses: %+v", op)
+		t.Errorf("operation without a key = %+v, want no final or released statuses", op)
 	}
 	if diff := cmp.Diff([]string{"2XX", "409", "4XX", "503", "5XX", "DEFAULT"}, op.Statuses); diff != "" {
-		t.Errorf("(-want +got)\n%s", diff)
+		t.Errorf("Statuses mismatch (-want +got):\n%s", diff)
 	}
 }
 
@@ -147,7 +147,7 @@ func TestOAuthErrors(t *testing.T) {
 		"{type: object, properties: {error: {type: string}}}":                                    false,
 	} {
 		if got := mustBuild(t, body(schema), plan.Options{}).Operations[0].OAuthErrors; got != want {
-			t.Errorf("%s: %t", schema, got)
+			t.Errorf("schema %s: OAuthErrors = %t, want %t", schema, got, want)
 		}
 	}
 }
@@ -197,7 +197,7 @@ components:
 		"/names/authorization_code": false, "/names/APIKeys": false, "/names/config": false,
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("(-want +got)\n%s", diff)
+		t.Errorf("Secrets mismatch (-want +got):\n%s", diff)
 	}
 }
 
@@ -209,10 +209,10 @@ func TestHeaders(t *testing.T) {
 		'409': {description: d, headers: {X-Conflict: {schema: {}}, Content-Length: {schema: {}}}}}`)
 	op := mustBuild(t, source, plan.Options{SecretFields: []string{"X-Pin"}}).Operations[0]
 	if diff := cmp.Diff([]string{"X-Conflict", "X-Jws-Signature"}, op.Headers); diff != "" {
-		t.Errorf("(-want +got)\n%s", diff)
+		t.Errorf("Headers mismatch (-want +got):\n%s", diff)
 	}
 	if !op.KeyRequired || mustBuild(t, source, plan.Options{Except: []string{"a"}}).Operations[0].KeyRequired {
-		t.Error("the key must be required, unless the operation is listed under except")
+		t.Errorf("KeyRequired = %t, want true by default and false if the operation is listed under except", op.KeyRequired)
 	}
 }
 
@@ -234,7 +234,7 @@ func TestBuildRefuses(t *testing.T) {
 		{strings.Replace(post(ok), "/a'", "/*'", 1), plan.Options{}, `api.yaml:3:15: path segment "*" contains a *, which Echo treats as a wildcard (at #/paths/~1*)`},
 	} {
 		if _, err := build(t, c.source, c.opts); err == nil || err.Error() != c.want {
-			t.Errorf("%v, want %s", err, c.want)
+			t.Errorf("Build error = %v, want %s", err, c.want)
 		}
 	}
 }

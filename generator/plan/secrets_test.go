@@ -30,7 +30,7 @@ func TestSecretsSkipOtherSchemas(t *testing.T) {
 	t.Parallel()
 	secrets := mustBuild(t, nestedSpec("name"), plan.Options{}).Operations[0].Secrets
 	if len(secrets) != 1 || secrets[0].Pointer != "/own/token" {
-		t.Errorf("secrets %v", secrets)
+		t.Errorf("Secrets = %v, want only /own/token", secrets)
 	}
 }
 
@@ -69,7 +69,7 @@ components:
 			got = err.Error()
 		}
 		if got != want {
-			t.Errorf("%q: %q, want %q", names, got, want)
+			t.Errorf("Build with secret fields %q: error = %q, want %q", names, got, want)
 		}
 	}
 }
@@ -81,11 +81,11 @@ func TestSecretSearchIsLimited(t *testing.T) {
 	p := mustBuild(t, strings.Replace(nestedSpec("token"), "get:", "post:", 1), plan.Options{Also: []string{"a"}})
 	for _, pointer := range []string{"/own/token", "/first/token", "/first/p0", "/first/p19"} {
 		if !slices.Contains(p.Operations[0].Secrets, plan.Secret{Pointer: pointer}) {
-			t.Errorf("%s is not in %v", pointer, p.Operations[0].Secrets)
+			t.Errorf("Secrets = %v, want it to include %s", p.Operations[0].Secrets, pointer)
 		}
 	}
 	if len(p.Warnings) != 1 || !strings.Contains(p.Warnings[0].Problem, "omits each value at depth 2") {
-		t.Errorf("warnings %v", p.Warnings)
+		t.Errorf("Warnings = %v, want one about omitting values at depth 2", p.Warnings)
 	}
 }
 
@@ -100,7 +100,7 @@ func TestSecretsInUnusualSchemas(t *testing.T) {
 	} {
 		got := mustBuild(t, strings.Replace(nestedSpec("name"), secret, schema, 1), plan.Options{}).Operations[0].Secrets
 		if !slices.Equal(got, []plan.Secret{{Pointer: want}}) {
-			t.Errorf("%s: %v", schema, got)
+			t.Errorf("schema %s: Secrets = %v, want only %s", schema, got, want)
 		}
 	}
 }
@@ -118,7 +118,7 @@ components:
 		want = append(want, plan.Secret{Pointer: strings.Repeat("/next", depth) + "/token"})
 	}
 	if !slices.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
+		t.Errorf("Secrets = %v, want %v", got, want)
 	}
 }
 
@@ -148,7 +148,7 @@ components:
     KeyCredential: {properties: {prefix: {type: string}, config: {type: object, additionalProperties: {type: string}}}}
 `, options).Operations[0].Secrets
 		if !slices.Equal(got, []plan.Secret{{Pointer: test.want}}) {
-			t.Errorf("%s: %v, want %s", test.schema, got, test.want)
+			t.Errorf("schema %s: Secrets = %v, want only %s", test.schema, got, test.want)
 		}
 	}
 }

@@ -69,14 +69,14 @@ components:
 		{Name: "{}=string", Types: []string{"object"}, Values: "=string", Open: true},
 	}
 	if diff := cmp.Diff(want, p.Shapes); diff != "" {
-		t.Errorf("(-want +got)\n%s", diff)
+		t.Errorf("Shapes mismatch (-want +got):\n%s", diff)
 	}
 	for id, want := range map[string]struct {
 		shape    string
 		required bool
 	}{"a": {"Body", true}, "b": {"BRequest", false}, "c": {"", false}} {
 		if op, _ := p.Find(id); op.Shapes["application/json"] != want.shape || op.BodyRequired != want.required {
-			t.Errorf("%s: shapes %q, required %t", id, op.Shapes, op.BodyRequired)
+			t.Errorf("operation %s: Shapes = %q, BodyRequired = %t; want JSON shape %q, %t", id, op.Shapes, op.BodyRequired, want.shape, want.required)
 		}
 	}
 }

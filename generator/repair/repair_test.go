@@ -130,14 +130,14 @@ func TestApply(t *testing.T) {
 				t.Fatal(err)
 			}
 			if diff := cmp.Diff(c.want, string(d.Lookup(document.Pointer(c.at)).JSON())); diff != "" {
-				t.Errorf("%s (-want +got)\n%s", c.at, diff)
+				t.Errorf("%s after Apply mismatch (-want +got):\n%s", c.at, diff)
 			}
 			var names []string
 			for _, r := range repairs {
 				names = append(names, r.Name)
 			}
 			if got := strings.Join(names, " "); got != c.repairs {
-				t.Errorf("repairs %q, want %q", got, c.repairs)
+				t.Errorf("Apply made the repairs %q, want %q", got, c.repairs)
 			}
 		})
 	}
@@ -152,7 +152,7 @@ func TestUnionOfSubtypesGetsTheirDiscriminator(t *testing.T) {
 	}
 	want := `{"propertyName":"t","mapping":{"b":"#/components/schemas/B"}}`
 	if got := string(d.Root.At("components", "schemas", "A", "discriminator").JSON()); got != want {
-		t.Errorf("discriminator %s, want %s", got, want)
+		t.Errorf("discriminator after Apply = %s, want %s", got, want)
 	}
 }
 
@@ -170,11 +170,11 @@ func TestUnionGetsMissingSubtype(t *testing.T) {
 	for name, want := range map[string]int{"Most": 3, "Some": 1} {
 		schema := d.Root.At("components", "schemas", name)
 		if got := len(schema.At("discriminator", "mapping").Fields); got != want || len(schema.Get("anyOf").Items) != want {
-			t.Errorf("%s: %s, want %d members", name, schema.JSON(), want)
+			t.Errorf("schema %s after Apply = %s, want %d variants and mapping entries", name, schema.JSON(), want)
 		}
 	}
 	if !slices.ContainsFunc(repairs, func(r repair.Repair) bool { return r.Name == "subtype" && r.Pointer == "/components/schemas/Most" }) {
-		t.Errorf("the repair is not reported: %v", repairs)
+		t.Errorf("Apply reported %v, want a subtype repair for Most", repairs)
 	}
 }
 
@@ -189,14 +189,14 @@ func TestOptions(t *testing.T) {
 	}
 	want := `{"A":{"type":"object","required":["b"],"properties":{"b":{"$ref":"#/components/schemas/B"},"c":{"type":"string"}}},"B":` + rawNotNull + `,"C":` + rawNotNull + `}`
 	if diff := cmp.Diff(want, string(d.Root.At("components", "schemas").JSON())); diff != "" {
-		t.Errorf("(-want +got)\n%s", diff)
+		t.Errorf("schemas after Apply mismatch (-want +got):\n%s", diff)
 	}
 	var places []string
 	for _, r := range repairs {
 		places = append(places, r.Name+" "+r.Pointer)
 	}
 	if want := []string{"optional /components/schemas/A/required", "raw /components/schemas/B", "raw /components/schemas/C"}; !slices.Equal(places, want) {
-		t.Errorf("repairs %q, want %q", places, want)
+		t.Errorf("Apply made the repairs %q, want %q", places, want)
 	}
 	for want, opts := range map[string]repair.Options{
 		"raw: the spec has no schema X":              {Raw: []string{"A", "X"}},
@@ -205,7 +205,7 @@ func TestOptions(t *testing.T) {
 		`optional: "A.x" is not a required property; write Schema.property, with the schema that requires it`: {Optional: []string{"A.x"}},
 	} {
 		if _, err := repair.Apply(parse(t, source), opts); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%+v: error %v, want %s", opts, err, want)
+			t.Errorf("Apply(%+v) error = %v, want %s", opts, err, want)
 		}
 	}
 }
@@ -222,7 +222,7 @@ func TestRunReturnsWarningsWithoutStoringThemInTheSpec(t *testing.T) {
 		t.Fatal(err)
 	}
 	if len(result.Warnings) != 1 || result.Warnings[0].Pointer != "/components/schemas/A/properties/user_id" {
-		t.Errorf("warnings = %v, want one about user_id", result.Warnings)
+		t.Errorf("Run warnings = %v, want one about user_id", result.Warnings)
 	}
 	for property, want := range map[string]bool{"aB": true, "unique": false} {
 		if got := result.HandledGoName(properties.At(property, "x-go-name")); got != want {

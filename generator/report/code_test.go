@@ -60,7 +60,7 @@ func TestCompareWithCode(t *testing.T) {
 		d, err := report.CompareWithCode(analyze(t, desk, config), analyze(t, strings.Replace(desk, c.old, c.new, 1), config))
 		var text strings.Builder
 		if err != nil || d.WriteText(&text) != nil || !strings.Contains(text.String(), c.want) {
-			t.Errorf("models %d, %q becomes %q: %v, want %q in\n%s", c.models, c.old, c.new, err, c.want, &text)
+			t.Errorf("CompareWithCode with models %d, replacing %q with %q: error = %v, want nil and %q in:\n%s", c.models, c.old, c.new, err, c.want, &text)
 		}
 	}
 }

@@ -21,14 +21,14 @@ func TestCorpusIceberg(t *testing.T) {
 		spec := upstream.Spec(t, file)
 		a := analyze(t, string(spec), generator.Config{Spec: file})
 		if got := report.Describe(a).String(); !strings.HasSuffix(got, want) {
-			t.Errorf("%s: %s, want %s", file, got, want)
+			t.Errorf("Describe(%s) = %q, want suffix %q", file, got, want)
 		}
 		imported, err := generator.CopyWithoutDescriptions(file, spec, "a test")
 		if err != nil {
 			t.Fatal(err)
 		}
 		if d := report.Compare(a, analyze(t, string(imported), generator.Config{Spec: file})); len(d.Changes) > 0 {
-			t.Errorf("%s: the imported spec differs: %+v", file, d.Changes)
+			t.Errorf("Compare(%s, its imported copy) = %+v, want no changes", file, d.Changes)
 		}
 	}
 }

@@ -90,7 +90,7 @@ Repairs: 1
     include null
 `
 	if diff := cmp.Diff(want, text.String()); diff != "" {
-		t.Errorf("(-want +got)\n%s", diff)
+		t.Errorf("WriteText mismatch (-want +got):\n%s", diff)
 	}
 
 	text.Reset()
@@ -102,7 +102,7 @@ Repairs: 1
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(r, decoded, cmpopts.IgnoreUnexported(report.Operation{})); diff != "" || strings.Contains(text.String(), ": null") {
-		t.Errorf("JSON (-want +got)\n%s\n%s", diff, &text)
+		t.Errorf("JSON report must round-trip and contain no nulls (-want +got):\n%s\n%s", diff, &text)
 	}
 }
 
@@ -162,12 +162,12 @@ func TestCompare(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			if c.old != "" && strings.Count(shop, c.old) != 1 {
-				t.Fatalf("%q must be in the spec once", c.old)
+				t.Fatalf("bad test case: %q must occur exactly once in the spec", c.old)
 			}
 			config := generator.Config{Spec: "shop.yaml"}
 			d := report.Compare(analyze(t, shop, config), analyze(t, strings.Replace(shop, c.old, c.new, 1), config))
 			if diff := cmp.Diff(c.want, d.Changes); diff != "" {
-				t.Errorf("(-want +got)\n%s", diff)
+				t.Errorf("Compare changes mismatch (-want +got):\n%s", diff)
 			}
 		})
 	}
@@ -192,7 +192,7 @@ added    schemas.Order.note: {"type":"string"}
 3 differences, 2 may break clients or servers
 `
 	if diff := cmp.Diff(want, text.String()); diff != "" {
-		t.Errorf("(-want +got)\n%s", diff)
+		t.Errorf("WriteText mismatch (-want +got):\n%s", diff)
 	}
 }
 
@@ -200,7 +200,7 @@ func TestSummaryCountsExcludedOperations(t *testing.T) {
 	t.Parallel()
 	got := report.Describe(analyze(t, shop, generator.Config{Spec: "shop.yaml", Except: []string{"createOrder"}})).String()
 	if want := "Shop 1: 3 operations, 0 idempotent (1 declares Idempotency-Key, but the configuration excludes 1)"; got != want {
-		t.Errorf("got %q, want %q", got, want)
+		t.Errorf("Describe() = %q, want %q", got, want)
 	}
 }
 
@@ -208,7 +208,7 @@ func TestSingular(t *testing.T) {
 	t.Parallel()
 	got := report.Spec{Title: "Shop", Version: "1", Operations: 1, KeyHeader: "Key"}.String()
 	if want := "Shop 1: 1 operation, 0 declare Key, 0 idempotent"; got != want {
-		t.Errorf("got %q, want %q", got, want)
+		t.Errorf("Spec.String() = %q, want %q", got, want)
 	}
 }
 
@@ -230,7 +230,7 @@ paths:
 		var text bytes.Buffer
 		err := report.New(analyze(t, spec, generator.Config{Spec: "shop.yaml", Also: []string{id}})).WriteText(&text)
 		if err != nil || !bytes.Contains(text.Bytes(), []byte(want)) {
-			t.Errorf("%s: got %v\n%s\nwant %s", id, err, &text, want)
+			t.Errorf("WriteText for %s: error = %v, output:\n%s\nwant it to contain %q", id, err, &text, want)
 		}
 	}
 }
@@ -265,14 +265,14 @@ paths:
 		}
 		isPromised := bytes.Contains(text.Bytes(), []byte("checked before"))
 		if isPromised != (c.missing == "") || !bytes.Contains(text.Bytes(), []byte(c.missing)) {
-			t.Errorf("%v: got\n%s", c, &text)
+			t.Errorf("case %+v: the report must either promise a permission check or name what is missing, got:\n%s", c, &text)
 		}
 		files, err := analysis.Render()
 		if err != nil {
 			t.Fatal(err)
 		}
 		if isListed := bytes.Contains(files[0].Text, []byte(`InvalidReads: []string{"/orders/{id}"}`)); isListed == isPromised {
-			t.Errorf("%v: the code disagrees with the report:\n%s", c, files[0].Text)
+			t.Errorf("case %+v: InvalidReads in the generated code disagrees with the report:\n%s", c, files[0].Text)
 		}
 	}
 }
@@ -299,7 +299,7 @@ func TestCompareWrappedReference(t *testing.T) {
 	} {
 		got := report.Compare(withField(c.old), withField(c.new)).Changes
 		if diff := cmp.Diff(c.want, got); diff != "" {
-			t.Errorf("%s -> %s (-want +got)\n%s", c.old, c.new, diff)
+			t.Errorf("Compare(%s, %s) mismatch (-want +got):\n%s", c.old, c.new, diff)
 		}
 	}
 }

@@ -50,7 +50,7 @@ func TestLinks(t *testing.T) {
 			if *external && !requested[url] {
 				requested[url] = true
 				if err := requestLink(t.Context(), url); err != nil {
-					t.Errorf("%s: %s: %v", name, url, err)
+					t.Errorf("%s: broken link to %s: %v", name, url, err)
 				}
 			}
 		}
@@ -95,7 +95,7 @@ func TestBrokenLinksAreFound(t *testing.T) {
 			files := tree{"README.md": "# Start", "docs/a.md": "## `gen init`: flags\n```\n# comment\n```", "docs/a.png": ""}
 			files[test.file] = fmt.Sprintf(test.format, target)
 			if broken, _ := files.checkLinks(test.file); len(broken) > 0 != (target == test.bad) {
-				t.Errorf("%q: broken links %q", files[test.file], broken)
+				t.Errorf("checkLinks(%q) found broken links %q, want broken = %t", files[test.file], broken, target == test.bad)
 			}
 		}
 	}
@@ -110,11 +110,11 @@ func TestBrokenExternalLinksAreFound(t *testing.T) {
 	defer site.Close()
 	_, urls := tree{"a.md": fmt.Sprintf("[a](%[1]s/page), <%[1]s/moved>, `%[1]s/example` and %[1]s/gone.", site.URL)}.checkLinks("a.md")
 	if len(urls) != 3 {
-		t.Fatalf("found %q", urls)
+		t.Fatalf("checkLinks found the URLs %q, want 3", urls)
 	}
 	for _, url := range urls {
 		if err := requestLink(t.Context(), url); (err != nil) != strings.HasSuffix(url, "/gone") {
-			t.Errorf("%s: error %v", url, err)
+			t.Errorf("requestLink(%s) = %v, want an error only for /gone", url, err)
 		}
 	}
 }

@@ -36,7 +36,7 @@ func TestCheckOfSharedKeys(t *testing.T) {
 		node.ServeHTTP(response, request)
 		closeGuard()
 		if isReplayed := response.Header().Get("Idempotency-Replayed") == "true"; response.Code != http.StatusNotFound || isReplayed != (i == 1) {
-			t.Errorf("node %d: got %d %v", i, response.Code, response.Header())
+			t.Errorf("node %d returned %d %v, want 404 with replayed = %t", i, response.Code, response.Header(), i == 1)
 		}
 	}
 }
@@ -60,7 +60,7 @@ func TestTroubleshootingQueries(t *testing.T) {
 	request.Header.Set("Idempotency-Key", regexp.MustCompile(`key=([\w-]{36})`).FindStringSubmatch(page)[1])
 	response := httptest.NewRecorder()
 	if server.ServeHTTP(response, request); response.Code != http.StatusOK {
-		t.Fatalf("status %d: %s", response.Code, response.Body)
+		t.Fatalf("the request returned %d %s, want 200", response.Code, response.Body)
 	}
 
 	db, err := sql.Open("sqlite", file)
@@ -77,7 +77,7 @@ func TestTroubleshootingQueries(t *testing.T) {
 		var status int
 		query := "SELECT http_status FROM (" + strings.TrimSuffix(block[2], ";\n") + ")"
 		if err := db.QueryRowContext(t.Context(), query).Scan(&status); err != nil || status != http.StatusOK {
-			t.Errorf("status %d, error %v from\n%s", status, err, block[2])
+			t.Errorf("query returned status %d (error: %v), want 200:\n%s", status, err, block[2])
 		}
 	}
 	if count == 0 {

@@ -92,7 +92,7 @@ func TestMissing(t *testing.T) {
 		want, _ := decodeJSON([]byte(c.want))
 		got, _ := decodeJSON([]byte(c.got))
 		if m := missing("", want, got); (m != "") != c.missing {
-			t.Errorf("%s in %s: %q", c.want, c.got, m)
+			t.Errorf("missing(%s, %s) = %q, want a difference = %t", c.want, c.got, m, c.missing)
 		}
 	}
 }

@@ -61,7 +61,7 @@ func TestCorpusDiffAgreesWithApidiff(t *testing.T) {
 			}
 		}
 		if t.Logf("models %d: %d specs, %d breaks", models, len(names), breaks); breaks == 0 {
-			t.Error("apidiff has found no break")
+			t.Error("apidiff found no incompatible changes, want at least one")
 		}
 	}
 }
@@ -72,7 +72,7 @@ func output(t *testing.T, dir, program string, args ...string) string {
 	cmd.Dir, cmd.Env, cmd.Stderr = dir, append(os.Environ(), "GOWORK=off"), t.Output()
 	out, err := cmd.Output()
 	if err != nil {
-		t.Fatalf("%s %q: %v", program, args, err)
+		t.Fatalf("running %s %q: %v", program, args, err)
 	}
 	return string(out)
 }

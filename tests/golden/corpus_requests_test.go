@@ -59,7 +59,7 @@ func TestCorpusDiffNamesRefusedRequests(t *testing.T) {
 		affected += compareServers(t, servers[i], neighbour) + compareServers(t, neighbour, servers[i])
 	}
 	if affected == 0 {
-		t.Error("no request has shown a difference")
+		t.Error("no request behaved differently between the specs, want at least one")
 	}
 }
 

@@ -76,10 +76,10 @@ func testErrors(t *testing.T, address string) {
 		a := request{method: c.method, target: c.target}.send(t, address)
 		message, kind := a.errorBody(t)
 		if a.status != c.status || kind != c.kind || message != c.message {
-			t.Errorf("%s %s: %d %s", c.method, c.target, a.status, a.body)
+			t.Errorf("%s %s returned %d %s, want %d %s %q", c.method, c.target, a.status, a.body, c.status, c.kind, c.message)
 		}
 		if c.status == http.StatusMethodNotAllowed && !regexp.MustCompile(`\r\nAllow: (OPTIONS, )?GET\r\n`).MatchString(a.head) {
-			t.Errorf("%s %s: no header Allow\n%s", c.method, c.target, a.head)
+			t.Errorf("%s %s: want an Allow header that lists GET, got:\n%s", c.method, c.target, a.head)
 		}
 		if strings.Contains(a.body, "hunter2") {
 			t.Errorf("%s %s: the response contains the text of an internal error: %s", c.method, c.target, a.body)
@@ -104,12 +104,12 @@ func testStatuses(t *testing.T, address string) {
 	} {
 		a := request{method: c.method, target: c.target, headers: c.headers}.send(t, address)
 		if a.status != c.status || c.status != 200 && a.body != c.body {
-			t.Errorf("%s %s: %d %q", c.method, c.target, a.status, a.body)
+			t.Errorf("%s %s returned %d %q, want %d %q", c.method, c.target, a.status, a.body, c.status, c.body)
 		}
 		for _, want := range c.head {
 			unwanted, not := strings.CutPrefix(want, "-")
 			if not && strings.Contains(a.head, "\r\n"+unwanted+":") || !not && !strings.Contains(a.head+"\r\n", want) {
-				t.Errorf("%s %s: %q in\n%s", c.method, c.target, want, a.head)
+				t.Errorf("%s %s: response headers don't satisfy %q (a leading - means absent):\n%s", c.method, c.target, want, a.head)
 			}
 		}
 	}

@@ -88,7 +88,7 @@ func (x request) send(t *testing.T, address string) response {
 	}
 	parsed, err := http.ReadResponse(bufio.NewReader(bytes.NewReader(all)), &http.Request{Method: x.method})
 	if err != nil {
-		t.Fatalf("%v\n%s", err, all)
+		t.Fatalf("parsing the HTTP response: %v\n%s", err, all)
 	}
 	body, err := io.ReadAll(parsed.Body)
 	if err != nil {
@@ -185,7 +185,7 @@ func testPaths(t *testing.T, address string) {
 				Properties map[string]string
 			}
 			if err := json.Unmarshal([]byte(a.body), &body); err != nil || a.status != 200 {
-				t.Errorf("%s%s: %d %s (%v)", prefix, raw, a.status, a.body, err)
+				t.Errorf("prefix %q, namespace %q: got %d %s (decode error: %v), want 200 with JSON", prefix, raw, a.status, a.body, err)
 				continue
 			}
 			wantPrefix := map[string]string{"": "", "p/": "p", "a%2Fb/": "a/b", "p+q/": "p+q", "50%25/": "50%"}[prefix]
@@ -194,13 +194,14 @@ func testPaths(t *testing.T, address string) {
 			}
 			encodedPlus := strings.NewReplacer("+", "%2B", "/", "")
 			if want := encodedPlus.Replace(raw); body.Properties["raw"] != want && body.Properties["raw"] != urlEncoded(want) || body.Properties["raw-prefix"] != encodedPlus.Replace(prefix) {
-				t.Errorf("%s%s: raw %q below %q", prefix, raw, body.Properties["raw"], body.Properties["raw-prefix"])
+				t.Errorf("prefix %q, namespace %q: the handler saw raw namespace %q and raw prefix %q, want them as sent",
+					prefix, raw, body.Properties["raw"], body.Properties["raw-prefix"])
 			}
 		}
 	}
 	for _, raw := range []string{"%zz", "%", "a%2", "%u0041"} {
 		if a := (request{method: "GET", target: "/v1/namespaces/" + raw}).send(t, address); a.status != 400 {
-			t.Errorf("%s: %d %s", raw, a.status, a.body)
+			t.Errorf("GET /v1/namespaces/%s returned %d %s, want 400", raw, a.status, a.body)
 		}
 	}
 }
@@ -233,10 +234,10 @@ func testBodies(t *testing.T, address string) {
 			Properties map[string]string
 		}
 		if err := json.Unmarshal([]byte(a.body), &got); err != nil || a.status != 200 || got.Properties["raw"] != body {
-			t.Errorf("%s: %d %s (%v)", body, a.status, a.body, err)
+			t.Errorf("sending %s returned %d %s (decode error: %v), want 200 and the unchanged raw body", body, a.status, a.body, err)
 		}
 		if !strings.Contains(a.head, "\r\nContent-Type: application/json\r\n") {
-			t.Errorf("%s: %s", body, a.head)
+			t.Errorf("sending %s returned these headers, want Content-Type application/json:\n%s", body, a.head)
 		}
 	}
 	for requirement, want := range map[string]string{
@@ -308,7 +309,7 @@ func testRefusedBodies(t *testing.T, address string) {
 	for _, mediaType := range []string{"text/plain", "application/x-www-form-urlencoded", "application/xml", "nonsense", ""} {
 		a := request{"POST", "/v1/namespaces", "Content-Type: " + mediaType + "\r\n", `{"namespace":["a"]}`}.send(t, address)
 		if message, kind := a.errorBody(t); a.status != 415 || kind != "UnsupportedMediaTypeException" || !strings.Contains(message, mediaType) {
-			t.Errorf("%s: %d %s", mediaType, a.status, a.body)
+			t.Errorf("POST with Content-Type %q returned %d %s, want a 415 that names the media type", mediaType, a.status, a.body)
 		}
 	}
 }

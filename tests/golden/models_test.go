@@ -76,10 +76,10 @@ func checkUnchanged(t *testing.T, h *harness, name string, text json.RawMessage)
 		Error string
 	}
 	if err := h.exchange(members{"type": name, "json": text}, &served); err != nil || served.Error != "" {
-		t.Fatalf("%s %s: %v %s", name, text, err, served.Error)
+		t.Fatalf("serving %s %s failed: harness error = %v, handler error = %q", name, text, err, served.Error)
 	}
 	if err := h.exchange(members{"type": name, "json": text, "inspect": true}, &inspected); err != nil || inspected.Error != "" {
-		t.Fatalf("%s %s: %v %s", name, text, err, inspected.Error)
+		t.Fatalf("inspecting %s %s failed: harness error = %v, inspection error = %q", name, text, err, inspected.Error)
 	}
 	results := map[string][]byte{"a handler": served.JSON, "encoding/json": inspected.JSON.JSON}
 	if inspected.JSON.Variant != "" {

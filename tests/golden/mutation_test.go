@@ -45,7 +45,7 @@ func TestHeavyMutations(t *testing.T) {
 			compiled++
 		case errors.As(err, &fault):
 			if refused++; refused > 10**mutations {
-				t.Fatalf("the generator refuses almost all specs: %v", err)
+				t.Fatalf("the generator rejected almost all specs; last error: %v", err)
 			}
 		default:
 			t.Fatalf("an error without a position: %v\n%s", err, text)

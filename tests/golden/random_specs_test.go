@@ -50,7 +50,7 @@ func TestHeavyRandomSpecs(t *testing.T) {
 	}
 	t.Logf("%d specs: %d generated, %d refused, %d lossy", generated+refused, generated, refused, lossy)
 	if generated < inputs(*randomSpecs)*9/10 {
-		t.Error("the generator refuses more than a tenth of the specs")
+		t.Error("the generator rejected more than a tenth of the specs")
 	}
 }
 
@@ -102,7 +102,7 @@ func checkRequests(t *testing.T, spec []byte, models int) int {
 					return
 				}
 				if problem := h.send(w, drawResponse(t, w.values, operation)); problem != "" {
-					t.Fatalf("%s\n%s %v %q\n%s", problem, w.Target, w.Header, w.Body, item.JSON())
+					t.Fatalf("%s\nrequest: POST %s %v %q\npath item: %s", problem, w.Target, w.Header, w.Body, item.JSON())
 				}
 			})
 		})

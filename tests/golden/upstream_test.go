@@ -37,7 +37,7 @@ func TestHeavyAdditions(t *testing.T) {
 	a := m.generate(t, "additions", spec.Root.JSON(), c)
 	for _, id := range []string{"createFunction", "dropFunction"} {
 		if op, _ := a.Plan.Find(id); !op.Idempotent {
-			t.Errorf("%s accepts no key", id)
+			t.Errorf("%s: Idempotent = false, want true", id)
 		}
 	}
 	packages := map[string][]subject{"additions": subjects(t, a, m.path("additions"))}

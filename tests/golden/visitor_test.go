@@ -41,6 +41,6 @@ var _ = Pet{Visit: new(PetVisitor)}.VisitVariant(backend{})
 	m.runGo(t, "build", "./pets")
 	m.generate(t, "pets", fmt.Appendf(nil, spec, `, {$ref: "#/components/schemas/Dog"}`), specConfig("pets.yaml"))
 	if out, err := m.goCommand("build", "./pets").CombinedOutput(); !strings.Contains(string(out), "missing method VisitDog") {
-		t.Errorf("%v\n%s", err, out)
+		t.Errorf("go build error = %v, want it to report the missing method VisitDog:\n%s", err, out)
 	}
 }

@@ -115,7 +115,7 @@ func startNode(t *testing.T, library, dsn, fault string) string {
 	}
 	t.Cleanup(func() { node.Wait() })
 	if !output.Scan() {
-		t.Fatal("the server has not started")
+		t.Fatal("the server did not start")
 	}
 	return output.Text()
 }
@@ -154,7 +154,7 @@ func TestOneKeyChangesDataOnce(t *testing.T) {
 
 				status, isReplayed := post(startNode(t, library, dsn, fault))
 				if status != first.status {
-					t.Errorf("the first attempt has got %d", status)
+					t.Errorf("first attempt returned %d, want %d", status, first.status)
 				}
 				wantEvents(t, pool, first.events)
 
@@ -164,7 +164,7 @@ func TestOneKeyChangesDataOnce(t *testing.T) {
 					return status != 503 && status != 409
 				})
 				if status != 200 || isReplayed != (first.events == 1) {
-					t.Errorf("the retry has got %d; replayed: %t", status, isReplayed)
+					t.Errorf("retry returned %d with replayed = %t, want 200 and %t", status, isReplayed, first.events == 1)
 				}
 				wantEvents(t, pool, 1)
 			})

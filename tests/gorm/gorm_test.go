@@ -41,7 +41,7 @@ func TestExample(t *testing.T) {
 		closeCatalog := must(mountCatalog(t.Context(), e, pool))
 		node := httptest.NewServer(e)
 		if status, _ := post(node.URL); status != 200 {
-			t.Errorf("status %d", status)
+			t.Errorf("POST returned %d, want 200", status)
 		}
 		node.Close()
 		closeCatalog()
@@ -154,7 +154,7 @@ func TestHabits(t *testing.T) {
 					var texts []string
 					plain.Model(&Event{}).Order("id").Pluck("text", &texts)
 					if !errors.Is(err, wantErr) || strings.Join(texts, "") != want {
-						t.Errorf("%s: events %q, error %v", style, texts, err)
+						t.Errorf("%s: events = %q, error = %v; want %q, %v", style, texts, err, want, wantErr)
 					}
 					var joinedRows, plainRows []map[string]any // their types come from the driver
 					orm.Table("events").Order("id").Find(&joinedRows)

@@ -217,7 +217,7 @@ func TestHeaderWithTwoValues(t *testing.T) {
 	for _, headers := range [][]string{nil, {"Idempotency-Key", uuid.Must(uuid.NewV7()).String()}} {
 		w := respond(h, "DELETE /v1/namespaces/n", headers...)
 		if got := fmt.Sprint(w.Header()["Set-Cookie"], w.Header()["Link"]); got != "[middleware=0 a=1 b=2] [first second]" {
-			t.Errorf("with the headers %v: %s", headers, got)
+			t.Errorf("request with headers %v: Set-Cookie and Link = %s, want [middleware=0 a=1 b=2] [first second]", headers, got)
 		}
 	}
 }

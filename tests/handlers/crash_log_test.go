@@ -40,7 +40,7 @@ func TestLogAfterCrash(t *testing.T) {
 			return &generated.UpdateNamespacePropertiesResponse{}, err
 		}}
 		if got := respond(generated.Handler(api, openGuard(t, running, config)), request, "Idempotency-Key", key); got.Code != http.StatusOK {
-			t.Fatalf("%v: %s", modes, &log)
+			t.Fatalf("%v: the request returned %d, want 200; log: %s", modes, got.Code, &log)
 		}
 
 		config.Mode = modes[1]
@@ -58,7 +58,7 @@ func TestLogAfterCrash(t *testing.T) {
 			json.Unmarshal(log.Bytes(), &refusal),
 			db.QueryRow("SELECT lease_expires_at FROM iceberg_idempotency_key_meta WHERE idempotency_key = ?", key).Scan(&leaseEnd))
 		if err != nil || refusal.Rule != "in-progress" || refusal.LeaseEnds.UnixMilli() != leaseEnd {
-			t.Errorf("%v: the lease ends at %v (%v), but the log has %s", modes, time.UnixMilli(leaseEnd), err, &log)
+			t.Errorf("%v: want an in-progress log entry with lease end %v (error: %v), got: %s", modes, time.UnixMilli(leaseEnd), err, &log)
 		}
 
 		if _, err := db.Exec("UPDATE iceberg_idempotency_key_meta SET created_at = created_at - 660000, lease_expires_at = lease_expires_at - 660000"); err != nil {

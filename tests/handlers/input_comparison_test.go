@@ -20,7 +20,7 @@ func TestCmpDiffAcceptsEachInput(t *testing.T) {
 	for function := range reflect.TypeFor[generated.API]().Fields() {
 		in := reflect.Zero(function.Type.In(1)).Interface()
 		if diff := cmp.Diff(in, in, ignoreUnions); diff != "" {
-			t.Errorf("%s: %s", function.Name, diff)
+			t.Errorf("cmp.Diff of the %s input with itself = %s, want no difference", function.Name, diff)
 		}
 	}
 }
@@ -49,7 +49,7 @@ func TestInputEqualsItsLiteral(t *testing.T) {
 		}, nil)
 		respond(server, "HEAD /v1/namespaces/"+c.path+"/tables/orders")
 		if diff := cmp.Diff(c.want, got); diff != "" || got != c.want {
-			t.Errorf("%s: %s", c.path, diff)
+			t.Errorf("namespace %s: input is not equal to its literal (-want +got):\n%s", c.path, diff)
 		}
 	}
 }

@@ -56,7 +56,7 @@ func TestAuthorizeSeesParentWithoutPrefix(t *testing.T) {
 		op := &runtime.Operation{ID: "listNamespaces", Method: http.MethodGet, Path: base + "/namespaces"}
 		serveRawJSON(t, config, op, "?parent=hr%1Fpay", "{}")
 		if !slices.Equal(parent, []string{"hr", "pay"}) {
-			t.Errorf("%s: got the parent %q", op.Path, parent)
+			t.Errorf("%s: Authorize saw parent %q, want [hr pay]", op.Path, parent)
 		}
 	}
 }

@@ -21,6 +21,6 @@ func TestPartitionValueMayBeNull(t *testing.T) {
 	}}
 	got := respond(generated.Handler(api, nil), `POST /v1/namespaces/n/tables/t/tasks {"plan-task":"a"}`)
 	if strings.Count(got.Body.String(), `"partition":[null]`) != 2 {
-		t.Errorf("%d %s", got.Code, got.Body)
+		t.Errorf("fetchScanTasks returned %d %s, want two null partition values", got.Code, got.Body)
 	}
 }

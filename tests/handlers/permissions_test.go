@@ -254,7 +254,7 @@ func TestFirstRequestOfNodeHasItsLevels(t *testing.T) {
 			}})
 			respond(setUp(recordingAPI("%2E", &used), guard), request)
 			if got := fmt.Sprintf("%q %q", checked, used); got != `[["a" "b"]] ["a\x1fb"]` {
-				t.Errorf("%s, %s: %s", name, request, got)
+				t.Errorf("%s, %s: authorized and used namespaces = %s, want the levels a and b in both", name, request, got)
 			}
 		}
 	}
@@ -275,7 +275,7 @@ func TestSeparatorThatNodeLearnsAfterTheCheck(t *testing.T) {
 	}}))
 	respond(server, "GET /v1/id-dot/namespaces/hr.pay")
 	if len(used) != 1 || used[0] != strings.Join(checked, "\x1f") {
-		t.Errorf("the rule has got %q, and the function %q", checked, used)
+		t.Errorf("Authorize saw %q and the function received %q, want the same namespace", checked, used)
 	}
 }
 
@@ -323,7 +323,7 @@ func TestGeneratedHandlersNeedNoConfigForTheDefaultSeparator(t *testing.T) {
 		api.GetConfig = configOfTenants
 		respond(setups[name](api, newGuard(t, runtime.Config{Authorize: protectHR})), "GET /v1/id-plain/namespaces/raw__x")
 		if !slices.Equal(used, []string{"raw__x"}) {
-			t.Errorf("%s: the function has got %q", name, used)
+			t.Errorf("%s: the function received %q, want [raw__x]", name, used)
 		}
 	}
 }

@@ -36,7 +36,7 @@ func send(t *testing.T, handler http.Handler, target, body string) string {
 	handler.ServeHTTP(w, r)
 	var response struct{ Error struct{ Message string } }
 	if err := json.Unmarshal(w.Body.Bytes(), &response); err != nil || w.Code != http.StatusBadRequest {
-		t.Fatalf("%s %.200s: %d %s", target, body, w.Code, w.Body)
+		t.Fatalf("request to %q with body %.200s returned %d %s, want a 400 error response", target, body, w.Code, w.Body)
 	}
 	return response.Error.Message
 }
@@ -78,7 +78,7 @@ func TestWithoutValidate(t *testing.T) {
 	api.PlanTableScan, api.ListNamespaces = accept, accept
 	handler := generated.Handler(api, nil)
 	if got := send(t, handler, "?pageSize=0", ""); got != accepted {
-		t.Error(got)
+		t.Errorf("pageSize=0 without validation returned %q, want %q", got, accepted)
 	}
 	for filter, want := range map[string]string{
 		`true`: accepted,

@@ -42,7 +42,7 @@ func TestTenantsKeepTheirSeparators(t *testing.T) {
 	for prefix, want := range map[string]string{"id-plain": `["a.b"]`, "id-dot": `["a","b"]`, "id-other": `["a.b"]`} {
 		got := respond(server, "GET /v1/"+prefix+"/namespaces/a.b")
 		if !strings.Contains(got.Body.String(), want) {
-			t.Errorf("%s: %s", prefix, got.Body)
+			t.Errorf("GET with prefix %s returned %s, want levels %s", prefix, got.Body, want)
 		}
 	}
 }
@@ -124,6 +124,6 @@ func TestReplayOnNewNodeChecksItsOwnNamespace(t *testing.T) {
 	configReads.Store(0)
 	got := respond(node, create, "Idempotency-Key", key)
 	if got.Code == http.StatusOK || configReads.Load() != 0 {
-		t.Errorf("status %d after %d reads of the configuration", got.Code, configReads.Load())
+		t.Errorf("retry returned %d after %d config subrequests, want a failure after 0", got.Code, configReads.Load())
 	}
 }

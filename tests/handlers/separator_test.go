@@ -58,7 +58,7 @@ func TestAdvertisedSeparator(t *testing.T) {
 		for range 2 { // first as after a restart
 			got := respond(server, "GET /v1/namespaces"+c.path, "User-Agent", c.agent)
 			if !strings.Contains(got.Body.String(), c.want) || got.Header().Get("Cache-Control") != "" {
-				t.Errorf("%v: %v %s", c, got.Header(), got.Body)
+				t.Errorf("case %+v: GET returned %v %s, want %s and no Cache-Control header", c, got.Header(), got.Body, c.want)
 			}
 			respond(server, "GET /v1/config")
 		}
@@ -76,12 +76,12 @@ func TestSeparatorOfEachWarehouse(t *testing.T) {
 		return &generated.CatalogConfig{Overrides: map[string]string{"prefix": *in.Warehouse, "namespace-separator": separator}}, nil
 	})
 	if got := respond(server, "GET /v1/dot/namespaces/a.b"); got.Code != 503 {
-		t.Errorf("without a configuration: %d %s", got.Code, got.Body)
+		t.Errorf("GET while the config is unavailable returned %d %s, want 503", got.Code, got.Body)
 	}
 	isDown = false
 	for prefix, want := range map[string]string{"dot": `["a","b-c"]`, "dash": `["a.b","c"]`, "plain": `["a.b-c"]`} {
 		if got := respond(server, "GET /v1/"+prefix+"/namespaces/a.b-c"); !strings.Contains(got.Body.String(), want) {
-			t.Errorf("%s: %s", prefix, got.Body)
+			t.Errorf("GET with prefix %s returned %s, want levels %s", prefix, got.Body, want)
 		}
 	}
 }
@@ -124,12 +124,12 @@ func TestGuardReadsWithAdvertisedSeparator(t *testing.T) {
 			}
 			guard.Close(t.Context())
 			if len(reads) < 2 {
-				t.Fatalf("%s %s: %d reads", name, base, len(reads))
+				t.Fatalf("%s %s: the guard sent %d subrequests, want at least 2", name, base, len(reads))
 			}
 			<-reads // the first read has the default separator
 			for len(reads) > 0 {
 				if got := <-reads; got != "a.b%2Ec" {
-					t.Errorf("%s %s: the guard has read %s", name, base, got)
+					t.Errorf("%s %s: the subrequest loaded %s, want a.b%%2Ec", name, base, got)
 				}
 			}
 		}

@@ -72,7 +72,7 @@ func TestVisit(t *testing.T) {
 	var u updater
 	err := u.apply(parse[[]catalog.TableUpdate](t, `[{"action":"set-location","location":"l"},{"action":"paint"}]`))
 	if u.location != "l" || err == nil || err.Error() != "unknown discriminator value: paint" {
-		t.Errorf("location %q, %v", u.location, err)
+		t.Errorf("apply set location %q and returned %v, want l and an unknown discriminator error", u.location, err)
 	}
 }
 
@@ -91,6 +91,6 @@ func TestVisitSomeVariants(t *testing.T) {
 		}
 	}
 	if location != "l" || !strings.HasPrefix(failures, "400 BadRequestException: This server does not support assign-uuid") {
-		t.Errorf("location %q, errors %q", location, failures)
+		t.Errorf("got location %q and errors %q, want l and a 400 for assign-uuid", location, failures)
 	}
 }

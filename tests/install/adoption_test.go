@@ -105,12 +105,12 @@ func TestAdoption(t *testing.T) {
 			for name, now := range directRequirements(t, dir) {
 				old, existed := before[name]
 				if isListed := strings.Contains(output, "\n  "+name+" "+old+" -> "+now+"\n"); existed && isListed != (old != now) {
-					t.Errorf("%s had the version %s, and now has %s, but init has printed:\n%s", name, old, now, output)
+					t.Errorf("%s went from %s to %s; want gen init to list it only if it changed, got:\n%s", name, old, now, output)
 				}
 			}
 			printed := strings.Split(output, "\n\n")
 			if packages := run(t, dir, "go list -export ./..."); (packages == "acme/lake") != (test.flags == "") {
-				t.Errorf("the module has the packages %s", packages)
+				t.Errorf("go list printed the packages %s, want only acme/lake = %t", packages, test.flags == "")
 			}
 			lines := strings.Replace(printed[2], ".API{", ".API{"+test.function, 1)
 			if strings.Contains(lines, "server := ") { // Gin and Fiber get an http.Server
@@ -121,7 +121,7 @@ func TestAdoption(t *testing.T) {
 			url, _ := testproc.Serve(t, shell(t, dir, "exec ./server"))
 			if got := run(t, dir, `for key in 1 1 2; do curl -fsS `+url+`/v1/namespaces -H 'Content-Type: application/json' \
 				-H "Idempotency-Key: 0199c82c-c000-7000-8000-00000000000$key" -d '{"namespace":["a"]}'; done | tr -cd 0-9`); got != "112" {
-				t.Errorf("a request, its retry and another request got %q", got)
+				t.Errorf("a request, its retry and a new request returned counts %q, want 112", got)
 			}
 		})
 	}
@@ -147,7 +147,7 @@ func keepsWorkingModule(t *testing.T) {
 		go mod init acme/lake; go get go.opentelemetry.io/otel/log@v0.8.0; go mod vendor; `+files)
 	printed := run(t, "../..", `! "$GEN" init --dir "$TEAM" --generate 2>&1`)
 	if after := run(t, dir, files); after != before || !strings.Contains(printed, "SetSeverity undefined") {
-		t.Errorf("%s\n%s", printed, after)
+		t.Errorf("want gen init to report the compile error and leave the module unchanged; output:\n%s\nmodule afterward:\n%s", printed, after)
 	}
 	run(t, dir, `sed -i.old s/.SetSeverity// lake.go`)
 	run(t, "../..", `"$GEN" init --dir "$TEAM"; cd "$TEAM"; go build .; test -d vendor/`+module+`/runtime/sqlguard`)

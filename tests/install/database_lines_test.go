@@ -102,7 +102,7 @@ func TestLinesForDatabases(t *testing.T) {
 			got := run(t, app, `for key in 1 1 1 2; do curl -fs `+url+`/v1/namespaces -H 'Content-Type: application/json' \
 				-H "Idempotency-Key: 0199c82c-c000-7000-8000-00000000000$key" -d '{"namespace":["a"]}' || echo 0; done | tr -cd 0-9`)
 			if got != "0112" {
-				t.Errorf("a failed request, its two retries and another request have counted the rows %q", got)
+				t.Errorf("a failed request, its two retries and a new request returned row counts %q, want 0112", got)
 			}
 		})
 	}

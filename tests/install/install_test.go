@@ -89,7 +89,7 @@ func installFromClone(t *testing.T, clone string) {
 	bin, project := t.TempDir(), t.TempDir()
 	t.Setenv("GOBIN", bin)
 	if printed := run(t, clone, "make install"); !strings.Contains(printed, `export PATH="`+bin+":") {
-		t.Errorf("make install does not say how to find the programs:\n%s", printed)
+		t.Errorf("make install does not explain how to add the binaries to PATH:\n%s", printed)
 	}
 	run(t, clone, "make install") // reinstalling replaces the binaries
 	run(t, bin, "for program in gen conform proxy server; do ./$program --version; done")
@@ -98,7 +98,7 @@ func installFromClone(t *testing.T, clone string) {
 	}
 	printed := run(t, t.TempDir(), `mv "$CLONE" "$CLONE-moved"; trap 'mv "$CLONE-moved" "$CLONE"' EXIT; ! "$GOBIN/gen" init 2>&1; ls`)
 	if !strings.Contains(printed, clone+", which is no longer there") || strings.Contains(printed, "go.mod") {
-		t.Errorf("after a move of the clone: %s", printed)
+		t.Errorf("gen init after moving the clone printed %s, want an error that names the clone and no go.mod", printed)
 	}
 }
 
@@ -117,10 +117,10 @@ func TestInstallKeepsOtherPrograms(t *testing.T) {
 			before := run(t, bin, describe)
 			printed := run(t, "../..", "! make install 2>&1")
 			if !strings.Contains(printed, filepath.Join(bin, test.program)) || !strings.Contains(printed, "GOBIN=") {
-				t.Errorf("make install does not name the file and the way to another folder:\n%s", printed)
+				t.Errorf("make install does not name the conflicting file and suggest GOBIN:\n%s", printed)
 			}
 			if after := run(t, bin, describe); after != before {
-				t.Errorf("make install has changed the folder from\n%s\nto\n%s", before, after)
+				t.Errorf("make install changed the directory from\n%s\nto\n%s", before, after)
 			}
 		})
 	}
@@ -131,7 +131,7 @@ func exerciseCommands(t *testing.T, bin, version string) {
 	t.Setenv("BIN", bin)
 	for _, program := range []string{"gen", "conform", "proxy", "server"} {
 		if got := run(t, bin, "./"+program+" --version"); !strings.Contains(got, version) || strings.Contains(got, "devel") {
-			t.Errorf("the version of %s is %q", program, got)
+			t.Errorf("%s --version printed %q, want %s", program, got, version)
 		}
 	}
 	project := t.TempDir()

@@ -98,7 +98,7 @@ func upgradeNestedModule(t *testing.T, dir string) {
 	}
 	withheld := regexp.MustCompile(`(\S+@\S+): reading \S+ 403 Forbidden`).FindSubmatch(output)
 	if withheld == nil {
-		t.Fatalf("%v\n%s", err, output)
+		t.Fatalf("upgrading the dependencies failed: %v\n%s", err, output)
 	}
 	fmt.Fprintf(os.Stdout, "NOT RUN: %s, because the module proxy withholds %s\n", t.Name(), withheld[1])
 	t.SkipNow()

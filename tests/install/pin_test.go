@@ -26,7 +26,7 @@ func TestOnlyMainNeedsPin(t *testing.T) {
 	} {
 		out, err := shell(t, t.TempDir(), `git clone -q --shared "$CLONE" .; `+test.script+"; scripts/library-version check-main").CombinedOutput()
 		if (err != nil) != test.needsPin || strings.Contains(string(out), "run make pin") != test.needsPin {
-			t.Errorf("%s: %v\n%s", name, err, out)
+			t.Errorf("%s: check-main error = %v, want a request to run make pin = %t; output:\n%s", name, err, test.needsPin, out)
 		}
 	}
 }

@@ -41,7 +41,7 @@ func TestProjectLeavesItsMachine(t *testing.T) {
 		t.Fatal("the page does not say how to run conform")
 	}
 	if printed := run(t, colleague, "cp -r . ../tools; cd ../tools\n"+string(steps[1])); !strings.Contains(printed, "conform URL") {
-		t.Errorf("conform has printed no help:\n%s", printed)
+		t.Errorf("conform did not print its usage:\n%s", printed)
 	}
 	// The fix that docs/troubleshooting.md gives for a missing tool directive.
 	run(t, colleague, `cd ../tools; go mod edit -droptool `+module+`/cmd/gen; go mod tidy

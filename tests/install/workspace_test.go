@@ -141,10 +141,10 @@ func TestFailedCommandChangesNothing(t *testing.T) {
 		t.Setenv("FAULT", test.fault)
 		printed := run(t, dir, workspaceFunctions+"trap - ERR; PATH=$FAULTY:$PATH; ! "+test.command+" 2>&1")
 		if !strings.HasPrefix(printed, "gen: no files were changed: ") || !strings.Contains(printed, test.want) {
-			t.Errorf("%+v has printed:\n%s", test, printed)
+			t.Errorf("case %+v: want a no-files-changed error that gives the cause, got:\n%s", test, printed)
 		}
 		if run(t, dir, workspaceFunctions+"files") != before {
-			t.Fatalf("%+v has changed files", test)
+			t.Fatalf("case %+v: the failed command changed files", test)
 		}
 	}
 }

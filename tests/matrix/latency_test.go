@@ -115,13 +115,13 @@ func (r row) checkWithoutFault(t *testing.T) {
 		got := ours.run(s)
 		want := control.run(s)
 		if !got.isCleanSuccess() || got.last.status != want.last.status {
-			t.Errorf("%v: status %d and harm %v; the control has the status %d", s, got.last.status, got.harm, want.last.status)
+			t.Errorf("%v: got status %d and harm %v, want a clean success with the control's status %d", s, got.last.status, got.harm, want.last.status)
 		}
 		if got.counts[handlerRuns] != 1 || got.logins != 1 {
-			t.Errorf("%v: the mutation has passed the authentication %d times, and the handler %d times", s, got.logins, got.counts[handlerRuns])
+			t.Errorf("%v: authentication ran %d times and the handler %d times, want once each", s, got.logins, got.counts[handlerRuns])
 		}
 		if len(got.warnings) > 0 {
-			t.Errorf("%v: the guard warns: %q", s, got.warnings)
+			t.Errorf("%v: the guard logged warnings %q, want none", s, got.warnings)
 		}
 	}
 }

@@ -119,7 +119,7 @@ func TestRecoveryDespiteReads(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			if got := runCell(t, name); !got.isCleanSuccess() {
-				t.Errorf("%s: success %t, harm %v", name, got.isSuccess, got.harm)
+				t.Errorf("%s: success = %t, harm = %v; want success without harm", name, got.isSuccess, got.harm)
 			}
 		})
 	}

@@ -32,7 +32,7 @@ func TestRecovery(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			got := runCell(t, name)
 			if !got.isCleanSuccess() {
-				t.Errorf("%s: success %t, harm %v", name, got.isSuccess, got.harm)
+				t.Errorf("%s: success = %t, harm = %v; want success without harm", name, got.isSuccess, got.harm)
 			}
 		})
 	}

@@ -244,7 +244,7 @@ func TestShortSelection(t *testing.T) {
 			}
 			for v := range valuesOf(rows) {
 				if !has[v] {
-					t.Errorf("no cell of the set-up %s has the %s %s", s.name, v.axis, v.name)
+					t.Errorf("setup %s has no cell with %s %s", s.name, v.axis, v.name)
 				}
 			}
 		}

@@ -119,7 +119,7 @@ func TestSetupsTakeEffect(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			got := runCell(t, name)
 			if !got.isCleanSuccess() {
-				t.Errorf("%s: success %t, harm %v", name, got.isSuccess, got.harm)
+				t.Errorf("%s: success = %t, harm = %v; want success without harm", name, got.isSuccess, got.harm)
 			}
 			for c, n := range want {
 				if got.counts[c] != n {

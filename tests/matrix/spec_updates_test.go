@@ -46,7 +46,7 @@ func TestRenamedAndMovedToV2(t *testing.T) {
 			for i, s := range r.scenarios {
 				cells.Add(1)
 				if got[i].isSuccess != want[i].isSuccess || got[i].harm != want[i].harm || !reflect.DeepEqual(got[i].trace, want[i].trace) {
-					t.Errorf("%v:\n/v1 %v %+v\n/v2 %v %+v", s, want[i].harm, want[i].trace, got[i].harm, got[i].trace)
+					t.Errorf("%v: want identical results under /v1 and /v2, got:\n/v1 %v %+v\n/v2 %v %+v", s, want[i].harm, want[i].trace, got[i].harm, got[i].trace)
 				}
 			}
 		})
@@ -129,7 +129,7 @@ func TestNewOperations(t *testing.T) {
 	for name, s := range specs {
 		for _, op := range s.operations {
 			if op.Idempotent && (op.Rule.Load == "") != (name == "no-rule" || name == "no-uuid" && op.ID == "dropIndex") {
-				t.Fatalf("%s: %s has the rule %+v", name, op.ID, op.Rule)
+				t.Fatalf("%s: %s has unexpected rule %+v", name, op.ID, op.Rule)
 			}
 		}
 	}
@@ -161,7 +161,8 @@ func runNewOperations(t *testing.T, specs map[string]*ownSpec, operations []*ope
 					cells.Add(1)
 					c := cell{entry: r.entry, setup: r.setup, backend: r.backend, scenario: r.scenarios[i], ours: got}
 					if !got.hasKey || got.harm != 0 || c.fault == noFault && c.event == noEvent && !got.isSuccess {
-						t.Errorf("%v: key %t, success %t, harm %v, responses %v %v", c, got.hasKey, got.isSuccess, got.harm, got.serverResponses, got.defects)
+						t.Errorf("%v: key = %t, success = %t, harm = %v; want a key, no harm, and success unless there is a fault or event; responses: %v, defects: %v",
+							c, got.hasKey, got.isSuccess, got.harm, got.serverResponses, got.defects)
 					}
 				}
 			})

@@ -169,7 +169,7 @@ func TestTransactionsKeepRefusals(t *testing.T) {
 					ours, control := r.entry.deploy(t, defaults, r.backend), r.entry.deployControl(t, defaults, r.backend)
 					for _, s := range scenarios {
 						if got := control.run(s); !got.last.is(test.want) || got.harm != 0 {
-							t.Fatalf("the control of %v/%v gets %d, harm %v", r, s, got.last.status, got.harm)
+							t.Fatalf("control for %v/%v returned %d with harm %v, want %d and no harm", r, s, got.last.status, got.harm, test.want)
 						}
 						// On a group, a read before a drop or a probe of the caller has to pass
 						// through the transaction middleware; see briefWaits.

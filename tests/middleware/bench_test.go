@@ -36,7 +36,7 @@ func BenchmarkGuardOnEcho(b *testing.B) {
 					key = newKey()
 				}
 				if got := send(e, "POST "+path, key, "Authorization", "Bearer a"); got.Code != http.StatusOK {
-					b.Fatal(got.Code, got.Body)
+					b.Fatalf("POST %s returned %d %s, want 200", path, got.Code, got.Body)
 				}
 			}
 		})

@@ -74,7 +74,7 @@ func TestRequestMakesWayForItsRead(t *testing.T) {
 				catalog, start := &stubCatalog{}, time.Now()
 				server := onGroup(loggedGuard(t, nil, &log), withPool(size), http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 					if got, _ := io.ReadAll(r.Body); r.Method != http.MethodGet && string(got) != body {
-						t.Errorf("%s: the handler got the body %q", request, got)
+						t.Errorf("%s: the handler received body %q, want %q", request, got, body)
 					}
 					catalog.ServeHTTP(w, r)
 				}))
@@ -85,7 +85,7 @@ func TestRequestMakesWayForItsRead(t *testing.T) {
 						for _, replayed := range []string{"", "true"} {
 							got := serve(server, newRequest(request, key, []byte(body), "Authorization", "alice"))
 							if h := got.Header(); got.Code > 204 || h.Get("Idempotency-Replayed") != replayed || h["Retry-After"] != nil || len(h["Vary"]) != 1 {
-								t.Errorf("%s, pool of %d: got %d %v", request, size, got.Code, h)
+								t.Errorf("%s with pool size %d returned %d %v, want success with Idempotency-Replayed %q, one Vary and no Retry-After", request, size, got.Code, h, replayed)
 							}
 						}
 					})
@@ -93,10 +93,10 @@ func TestRequestMakesWayForItsRead(t *testing.T) {
 				writers.Wait()
 				// Three writers share each connection, and each of them has up to three blocked reads.
 				if runs := int(catalog.mutations.Load()); runs != 3*size || time.Since(start) > 10*blockedReadTimeout {
-					t.Errorf("%s, pool of %d: %d runs in %v", request, size, runs, time.Since(start))
+					t.Errorf("%s with pool size %d ran %d times in %v, want %d within %v", request, size, runs, time.Since(start), 3*size, 10*blockedReadTimeout)
 				}
 				if text := log.String(); strings.Count(text, "\n") != 1 || !strings.Contains(text, "move it behind the guard") {
-					t.Errorf("%s: the log has %s", request, text)
+					t.Errorf("%s: log = %s, want one line of advice on middleware order", request, text)
 				}
 			})
 		}
@@ -120,11 +120,11 @@ func TestRequestWithUsedTokenIsNotSentAgain(t *testing.T) {
 			return http.StatusUnauthorized
 		}), catalog)
 		if got := send(server, "DELETE "+tableURL, key, "Authorization", "first"); got.Code != 503 || got.Header().Get("Retry-After") == "" {
-			t.Errorf("got %d %v", got.Code, got.Header())
+			t.Errorf("drop returned %d %v, want 503 with Retry-After", got.Code, got.Header())
 		}
 		wantResponse(t, send(server, "DELETE "+tableURL, key, "Authorization", "second"), 204, "", false)
 		if runs := catalog.mutations.Load(); runs != 1 {
-			t.Errorf("%d drops", runs)
+			t.Errorf("the drop ran %d times, want 1", runs)
 		}
 	})
 }
@@ -142,7 +142,7 @@ func TestRequestThatMakesWayRunsOnceWithoutStore(t *testing.T) {
 		s := onGroup(guardOn(t, brokenStore{newRecords(t)}, runtime.Config{OnStoreError: runtime.StoreErrorBypass}), withPool(1), c)
 		got := serve(s, newRequest("DELETE "+tableURL, newKey(), nil, "Authorization", "alice"))
 		if n := c.mutations.Load(); n != 1 {
-			t.Errorf("one request: status %d, %d drops", got.Code, n)
+			t.Errorf("drop returned %d after %d runs, want 1 run", got.Code, n)
 		}
 	})
 }
@@ -160,7 +160,7 @@ func TestRequestMakesWayForHandlerOfItsRead(t *testing.T) {
 				start := time.Now()
 				got := serve(s, newRequest(request, key, []byte(body), "Authorization", "alice"))
 				if d := time.Since(start); d > 7*time.Second || got.Code > 204 { // a replayed drop has two reads of 3 seconds
-					t.Errorf("%s, attempt %d: %d after %v", request, i, got.Code, d)
+					t.Errorf("%s, attempt %d returned %d after %v, want success within 7s", request, i, got.Code, d)
 				}
 			}
 		}
@@ -176,12 +176,12 @@ func TestLateCommitDoesNotDelayOtherRequests(t *testing.T) {
 		pool <- struct{}{}
 		time.AfterFunc(time.Second, func() { <-pool })
 		if got := serve(s, newRequest(updateTable, newKey(), []byte(firstAppend), "Authorization", "alice")); got.Code != 200 {
-			t.Errorf("the commit got %d %s", got.Code, got.Body)
+			t.Errorf("commit returned %d %s, want 200", got.Code, got.Body)
 		}
 		start := time.Now()
 		got := serve(s, newRequest("DELETE "+tableURL, newKey(), nil, "Authorization", "bob"))
 		if d := time.Since(start); d > blockedReadTimeout+time.Second || got.Code != 204 {
-			t.Errorf("bob's drop got %d after %v", got.Code, d)
+			t.Errorf("bob's drop returned %d after %v, want 204 within %v", got.Code, d, blockedReadTimeout+time.Second)
 		}
 	})
 }
@@ -203,12 +203,12 @@ func TestThrottledCallerDoesNotDelayOtherRequests(t *testing.T) {
 		}, c)
 		got := serve(s, newRequest("DELETE "+tableURL, newKey(), nil, "Authorization", "alice"))
 		if got.Code != 503 || c.mutations.Load() != 0 {
-			t.Errorf("alice got %d after %d drops", got.Code, c.mutations.Load())
+			t.Errorf("alice's drop returned %d after %d runs, want 503 after 0", got.Code, c.mutations.Load())
 		}
 		start := time.Now()
 		got = serve(s, newRequest("DELETE "+tableURL, newKey(), nil, "Authorization", "bob"))
 		if d := time.Since(start); d > blockedReadTimeout+time.Second || got.Code != 204 {
-			t.Errorf("bob's drop got %d after %v", got.Code, d)
+			t.Errorf("bob's drop returned %d after %v, want 204 within %v", got.Code, d, blockedReadTimeout+time.Second)
 		}
 	})
 }

@@ -61,7 +61,7 @@ func TestHandlerEndsAfterClientHasLeft(t *testing.T) {
 			}
 			wantError(t, send(impatient, purge, key), 500, runtime.TypeStateUnknown)
 			if got := time.Since(start); got != want {
-				t.Errorf("key %q: the handler has run for %v, want %v", key, got, want)
+				t.Errorf("key %q: the handler ran for %v, want %v", key, got, want)
 			}
 		}
 	})

@@ -49,12 +49,12 @@ func TestExpiredTokenIsNotTakenForAUsedOne(t *testing.T) {
 		server := onGroup(loggedGuard(t, nil, &log), expiringAt(&expiry), &stubCatalog{})
 		serve(server, aliceCommits(key))
 		if got := serve(server, aliceCommits(key)); got.Code != 200 {
-			t.Fatalf("the replay got %d", got.Code)
+			t.Fatalf("replay returned %d, want 200", got.Code)
 		}
 		expiry = time.Now().Add(400 * time.Millisecond)
 		wantError(t, serve(server, aliceCommits(key)), 500, "CommitStateUnknownException")
 		if strings.Contains(log.String(), "use up the quota") {
-			t.Errorf("the log has %s", &log)
+			t.Errorf("log = %s, want no quota warning", &log)
 		}
 	})
 }

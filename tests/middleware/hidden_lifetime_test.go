@@ -33,7 +33,7 @@ func TestHiddenLifetimeInGeneratedHandlers(t *testing.T) {
 	t.Parallel()
 	guard := newGuard(t, runtime.Config{HideLifetime: true})
 	if got := guard.Lifetime(); got != 0 {
-		t.Errorf("the lifetime is %v, which a team's handler would advertise", got)
+		t.Errorf("Lifetime() = %v, want 0 so that custom handlers don't advertise it", got)
 	}
 	for _, own := range []*string{nil, new("P1D"), new(runtime.FormatDuration(guard.Lifetime()))} {
 		mux := http.NewServeMux()
@@ -45,7 +45,7 @@ func TestHiddenLifetimeInGeneratedHandlers(t *testing.T) {
 			}
 		}
 		if got := send(mux, "GET /v1/config", ""); got.Code != 200 || strings.Contains(got.Body.String(), "lifetime") {
-			t.Errorf("got %d %s", got.Code, got.Body)
+			t.Errorf("GET /v1/config returned %d %s, want 200 without a lifetime", got.Code, got.Body)
 		}
 	}
 }

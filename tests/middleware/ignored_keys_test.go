@@ -46,12 +46,12 @@ func TestProtectWarnsOfIgnoredKey(t *testing.T) {
 				send(server, "POST "+unknown, "", "Authorization", "alice-1")
 				for _, request := range []string{"GET " + unknown, "POST /v1/namespaces", "POST " + tableURL + "/metrics", "POST /v1/own", "POST /alias"} {
 					if got := send(server, request, newKey(), "Authorization", "alice-1"); got.Code/100 != 2 {
-						t.Errorf("%s got %d %s", request, got.Code, got.Body)
+						t.Errorf("%s returned %d %s, want 2xx", request, got.Code, got.Body)
 					}
 				}
 				send(server, "POST /v1/own", newKey()) // refused before its handler
 				if log.Len() > 0 {
-					t.Fatalf("a warning without an ignored key: %s", &log)
+					t.Fatalf("log = %s, want it empty because no key was ignored", &log)
 				}
 
 				key, before := newKey(), runs
@@ -60,10 +60,10 @@ func TestProtectWarnsOfIgnoredKey(t *testing.T) {
 				}
 				text := log.String()
 				if runs != before+2 || strings.Count(text, "\n") != 1 || !strings.Contains(text, "pass its Operations to Protect") {
-					t.Errorf("%d runs, log: %s", runs-before, text)
+					t.Errorf("the handler ran %d times, want 2 with a single warning; log: %s", runs-before, text)
 				}
 				if strings.Contains(text, "private") || strings.Contains(text, key) {
-					t.Errorf("the log has the URL or the key: %s", text)
+					t.Errorf("the log leaks the URL or the key: %s", text)
 				}
 			})
 		})

@@ -58,7 +58,7 @@ func newHookedServer(t *testing.T, records store.Store) *hookedServer {
 	s.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case runtime.IsGuardRequest(r.Context()):
-			t.Errorf("got the subrequest %s", r.URL)
+			t.Errorf("unexpected subrequest to %s", r.URL)
 		case s.loginErr != nil:
 			runtime.WriteError(w, r, s.guard.Refuse(r, op, s.loginErr))
 		default:
@@ -113,7 +113,7 @@ func TestRejectedKeylessCommitWithAllHooks(t *testing.T) {
 				t.Errorf("got %d %s, want %d without data", got.Code, got.Body, test.want)
 			}
 			if other := s.send(keylessAppend+" ", "", test.client); other.Code != 401 && other.Code != 403 {
-				t.Errorf("another commit gets %d", other.Code)
+				t.Errorf("a different commit returned %d, want 401 or 403", other.Code)
 			}
 		})
 	}
@@ -159,13 +159,13 @@ func TestRefuseLeavesBodyReadable(t *testing.T) {
 		r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/v1/p/namespaces/n/tables/t", source)
 		r.ContentLength = int64(length)
 		if guard.Refuse(r, generated.OperationUpdateTable, runtime.Errorf(403, "", "revoked")) == nil {
-			t.Error("Refuse returned nil")
+			t.Error("Refuse returned nil, want an error")
 		}
 		if length == len(large) && source.Len() != length {
 			t.Error("Refuse read a body that is too large to recognize")
 		}
 		if got, err := io.ReadAll(r.Body); err != nil || string(got) != body {
-			t.Errorf("Content-Length %d: read %d of %d bytes: %v", length, len(got), len(body), err)
+			t.Errorf("Content-Length %d: read %d of %d bytes after Refuse (error: %v), want the whole body", length, len(got), len(body), err)
 		}
 	}
 }

@@ -81,7 +81,7 @@ func TestRefusedRequestCostsLittleIfReadsArePublic(t *testing.T) {
 			serve(server, newRequest(rename, newKey(), paddedBody(20<<10)))
 			got, status := allocatedBy(server, newRequest(rename, newKey(), packed, "Authorization", "random", "Content-Encoding", "gzip"))
 			if got > 1<<20 || status != 401 {
-				t.Errorf("%s: status %d, %d KiB", p.name, status, got>>10)
+				t.Errorf("%s: returned %d and allocated %d KiB, want 401 and at most 1024 KiB", p.name, status, got>>10)
 			}
 		}
 	})
@@ -104,7 +104,7 @@ func TestLoginPageIsNotStored(t *testing.T) {
 				key := newKey()
 				wantResponse(t, serve(server, newRequest(updateTable, key, paddedBody(size))), 200, "<form>", false)
 				if _, err := records.Load(t.Context(), key); !errors.Is(err, store.ErrNotFound) || log.Len() > 0 {
-					t.Errorf("%s, %d bytes: record: %v, log: %s", p.name, size, err, &log)
+					t.Errorf("%s, %d bytes: Load error = %v, log = %q; want ErrNotFound and an empty log", p.name, size, err, &log)
 				}
 			}
 		}
@@ -132,7 +132,7 @@ func TestLoginPageIsNotReplayedInTransactionalMode(t *testing.T) {
 				retry := newRequest(request, key, []byte(requestBody))
 				retry.RemoteAddr = "logged-in"
 				if got := serve(server, retry); got.Code != status || got.Header().Get("Idempotency-Replayed") != "" {
-					t.Errorf("%s, %s: after the login, got %d %s", p.name, request, got.Code, got.Body)
+					t.Errorf("%s, %s: retry after login returned %d %s, want %d without a replay", p.name, request, got.Code, got.Body, status)
 				}
 			}
 		})
@@ -153,7 +153,7 @@ func TestLargeRequestOfStrangerIsNotMarked(t *testing.T) {
 					return rejection
 				}), &stubCatalog{})
 				if got := serve(server, newRequest(updateTable, newKey(), paddedBody(20<<10), "Authorization", "guess")); got.Code != rejection || counted != 1 {
-					t.Errorf("%s: got %d, want %d; %d requests without the mark", p.name, got.Code, rejection, counted)
+					t.Errorf("%s: commit returned %d, want %d; saw %d unmarked requests, want 1", p.name, got.Code, rejection, counted)
 				}
 			}
 		}
@@ -178,7 +178,7 @@ func TestLargeCommitGetsItsTransaction(t *testing.T) {
 			catalog.ServeHTTP(w, r)
 		})
 		if got := serve(runtime.Protect(mux, guard), newRequest(updateTable, newKey(), paddedBody(20<<10))); got.Code != 200 || catalog.mutations.Load() != 1 {
-			t.Errorf("got %d %s after %d mutations", got.Code, got.Body, catalog.mutations.Load())
+			t.Errorf("large commit returned %d %s after %d runs, want 200 after 1", got.Code, got.Body, catalog.mutations.Load())
 		}
 	})
 }
@@ -198,7 +198,7 @@ func TestSlowBodyDelaysNoOtherRefusal(t *testing.T) {
 		synctest.Wait()
 		start := time.Now()
 		if got := send(server, updateTable, newKey()); got.Code != 403 || time.Since(start) > 0 {
-			t.Errorf("got %d after %v", got.Code, time.Since(start))
+			t.Errorf("commit returned %d after %v, want an immediate 403", got.Code, time.Since(start))
 		}
 	})
 }

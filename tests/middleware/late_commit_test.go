@@ -71,14 +71,14 @@ func TestLateCommitDoesNotRunAfterItsRetryWasRefused(t *testing.T) {
 			<-time.After(time.Second)
 			isExpired.Store(true)
 			if got := serve(other, aliceCommits(key)); got.Code != http.StatusUnauthorized {
-				t.Errorf("the retry got %d", got.Code)
+				t.Errorf("retry returned %d, want 401", got.Code)
 			}
 			return 0
 		})
 		first := build(loggedGuard(t, records, io.Discard), func(next http.Handler) http.Handler { return check(stall(next)) }, catalog)
 
 		if got := serve(first, aliceCommits(key)); got.Code != 503 || catalog.mutations.Load() != 0 {
-			t.Errorf("the late commit got %d after %d runs", got.Code, catalog.mutations.Load())
+			t.Errorf("late commit returned %d after %d runs, want 503 after 0", got.Code, catalog.mutations.Load())
 		}
 		if record, _ := records.Load(t.Context(), key); record != nil {
 			t.Errorf("the key is still reserved")
@@ -92,7 +92,7 @@ func TestSlowAuthenticationStopsNoCommit(t *testing.T) {
 		server := build(loggedGuard(t, nil, io.Discard), remoteCheck(duration, acceptAll), catalog)
 		for run := range int32(2) {
 			if got := serve(server, aliceCommits(newKey())); got.Code != 200 || catalog.mutations.Load() != run+1 {
-				t.Errorf("got %d after %d runs", got.Code, catalog.mutations.Load())
+				t.Errorf("commit returned %d after %d runs, want 200 after %d", got.Code, catalog.mutations.Load(), run+1)
 			}
 		}
 	})
@@ -114,7 +114,7 @@ func TestLateCommitNeedsACheckWithAResult(t *testing.T) {
 			}, catalog)
 			send(server, "GET "+tableURL, "") // each client loads the table first
 			if got := serve(server, aliceCommits(newKey())); got.Code != 503 || catalog.mutations.Load() != 0 {
-				t.Errorf("after a check with %d, the commit got %d after %d runs", status, got.Code, catalog.mutations.Load())
+				t.Errorf("after the check returned %d, the commit returned %d after %d runs, want 503 after 0", status, got.Code, catalog.mutations.Load())
 			}
 		})
 	}
@@ -133,7 +133,7 @@ func TestTimeoutOfAuthorizeLetsNoLateCommitRun(t *testing.T) {
 		catalog := &stubCatalog{}
 		server := aroundMux(guard, remoteCheck(time.Second, acceptAll), catalog)
 		if got := serve(server, aliceCommits(newKey())); got.Code != 503 || catalog.mutations.Load() != 0 {
-			t.Errorf("got %d after %d runs", got.Code, catalog.mutations.Load())
+			t.Errorf("commit returned %d after %d runs, want 503 after 0", got.Code, catalog.mutations.Load())
 		}
 	})
 }
@@ -149,13 +149,13 @@ func TestLateCommitsPassAFullPool(t *testing.T) {
 		for range 20 {
 			writers.Go(func() {
 				if got := serve(server, aliceCommits(newKey())); got.Code != 200 {
-					t.Errorf("got %d %s", got.Code, got.Body)
+					t.Errorf("commit returned %d %s, want 200", got.Code, got.Body)
 				}
 			})
 		}
 		writers.Wait()
 		if runs := catalog.mutations.Load(); runs != 20 || time.Since(start) > 4*time.Second { // only one check waits
-			t.Errorf("%d runs in %v", runs, time.Since(start))
+			t.Errorf("%d commits ran in %v, want 20 within 4s", runs, time.Since(start))
 		}
 	})
 }
@@ -176,7 +176,7 @@ func TestSilentAuthenticationIsNoSuccess(t *testing.T) {
 		serve(withDeadline(build(loggedGuard(t, nil, &log), check, &stubCatalog{})), aliceCommits(newKey()))
 		serve(build(loggedGuard(t, nil, &log), limitedCheck, &stubCatalog{}), aliceCommits(newKey()))
 		if log.Len() > 0 {
-			t.Errorf("the log has %s", &log)
+			t.Errorf("log = %s, want it empty", &log)
 		}
 	})
 }
@@ -197,7 +197,7 @@ func TestLateCommitBehindARepeatingMiddleware(t *testing.T) {
 			}))
 		}, catalog)
 		if got := serve(server, aliceCommits(newKey())); got.Code != 200 || catalog.mutations.Load() != 1 {
-			t.Errorf("got %d after %d runs", got.Code, catalog.mutations.Load())
+			t.Errorf("commit returned %d after %d runs, want 200 after 1", got.Code, catalog.mutations.Load())
 		}
 	})
 }
@@ -216,7 +216,7 @@ func TestLateCommitDoesNotWaitForItsDuplicates(t *testing.T) {
 		got := serve(server, aliceCommits(key))
 		retries.Wait()
 		if got.Code != 200 || catalog.mutations.Load() != 1 {
-			t.Errorf("got %d after %d runs", got.Code, catalog.mutations.Load())
+			t.Errorf("commit returned %d after %d runs, want 200 after 1", got.Code, catalog.mutations.Load())
 		}
 	})
 }
@@ -256,10 +256,10 @@ func TestCompressedSilenceIsNoSuccess(t *testing.T) {
 				})
 			}, &stubCatalog{}), aliceCommits(key))
 			if record, _ := records.Load(t.Context(), key); record != nil && record.Final() {
-				t.Errorf("the record has the status %d", record.Outcome.Status)
+				t.Errorf("the record was finalized with status %d, want no stored outcome", record.Outcome.Status)
 			}
 			if strings.Contains(log.String(), "without the guard") {
-				t.Errorf("the log has %s", &log)
+				t.Errorf("log = %s, want no warning about an unguarded route", &log)
 			}
 		})
 	}

@@ -56,7 +56,7 @@ func TestProtectServesOperationThatHasMissedMiddleware(t *testing.T) {
 				node := build(loggedGuard(t, nil, &log), catalog)
 				send(node, updateTable, newKey())
 				if send(node, request, ""); log.Len() > 0 {
-					t.Errorf("%s: no key has missed the guard, but the log has %s", name, &log)
+					t.Errorf("%s: log = %s, want it empty because no keyed request bypassed the guard", name, &log)
 				}
 				send(node, request, newKey())
 				for _, request := range []string{request, strings.Replace(request, "/other", "", 1)} {
@@ -64,7 +64,7 @@ func TestProtectServesOperationThatHasMissedMiddleware(t *testing.T) {
 					first := send(node, request, key)
 					wantResponse(t, send(node, request, key), first.Code, first.Body.String(), true)
 					if runs := catalog.mutations.Load() - before; first.Code > 204 || runs != 1 {
-						t.Errorf("%s, %s: got %d after %d runs", name, request, first.Code, runs)
+						t.Errorf("%s, %s returned %d after %d runs, want success after 1", name, request, first.Code, runs)
 					}
 				}
 				if text := log.String(); strings.Count(text, "level=ERROR") != 1 || !strings.Contains(text, request) {
@@ -124,7 +124,7 @@ func TestRequestThatEndsBeforeMiddlewareReservesNothing(t *testing.T) {
 					t.Errorf("%s: got %d %s after %d reservations, want the authentication's empty %d", name, got.Code, got.Body, records.calls.Load(), status)
 				}
 				if got := send(node, "DELETE "+tableURL, key, "Authorization", "alice"); got.Code != 204 || records.calls.Load() != 1 {
-					t.Errorf("%s: the retry got %d %s after %d reservations", name, got.Code, got.Body, records.calls.Load())
+					t.Errorf("%s: retry returned %d %s after %d reservations, want 204 after 1", name, got.Code, got.Body, records.calls.Load())
 				}
 			})
 		}

@@ -94,7 +94,7 @@ func TestNearestReadChecksTheRights(t *testing.T) {
 					wantResponse(t, send(server, c.request, key), 200, `{"data":"private"}`, false)
 					wantResponse(t, send(server, c.request, key), 200, `{"data":"private"}`, true)
 					if got := slices.DeleteFunc(object.seen, func(path string) bool { return path == c.unimplemented }); !slices.Equal(got, []string{c.read}) {
-						t.Errorf("the guard has read %q, want %s", got, c.read)
+						t.Errorf("the guard sent subrequests to %q, want only %s", got, c.read)
 					}
 					for _, status := range []int{http.StatusForbidden, http.StatusBadRequest, http.StatusConflict} {
 						object.reads[c.read] = status
@@ -128,7 +128,7 @@ func TestRightsAreCheckedWithIcebergsLoads(t *testing.T) {
 			object.reads = map[string]int{url: http.StatusForbidden}
 			wantError(t, send(server, "PUT "+url, key), 500, runtime.TypeStateUnknown)
 			if object.reads = nil; !strings.Contains(send(server, "PUT "+url, key).Body.String(), "private") {
-				t.Errorf("after status %d, a caller with the right gets no data", status)
+				t.Errorf("after status %d, the replay to an authorized caller did not contain the data", status)
 			}
 		})
 	}
@@ -141,7 +141,7 @@ func TestOtherAPIsReadNoList(t *testing.T) {
 		server := guardPositions["generated"](guardOn(t, newRecords(t), runtime.Config{}), operations, object.serve)
 		send(server, "POST /orders", key)
 		if wantResponse(t, send(server, "POST /orders", key), 200, privateData, true); object.seen != nil {
-			t.Errorf("the guard has read %q", object.seen)
+			t.Errorf("the guard sent subrequests to %q, want none", object.seen)
 		}
 	})
 }

@@ -122,7 +122,7 @@ func TestReadOfAStreamEndsAtItsStatus(t *testing.T) {
 				})
 				send(server, "POST /orders/1/cancel", key)
 				if wantResponse(t, send(server, "POST /orders/1/cancel", key), 200, privateData, true); time.Since(start) != 0 {
-					t.Errorf("the retry has waited for %s", time.Since(start))
+					t.Errorf("the retry took %s, want no wait", time.Since(start))
 				}
 			})
 		})

@@ -43,7 +43,8 @@ func TestReadsLeaveQuotaAndTokenToTheCaller(t *testing.T) {
 				}
 				hasWarned := strings.Contains(log.String(), "runtime.Middleware(guard")
 				if statuses[len(statuses)-1] != 204 || statuses[0] == 401 || hasWarned == p.isAfter || p.isAfter && len(statuses) > 1 {
-					t.Errorf("%s, refusal %d: got %v, log: %s", p.name, rejection, statuses, &log)
+					t.Errorf("%s, rejection status %d: got statuses %v, want a final 204, no initial 401, and a retry or warning only if the guard precedes authentication; log: %s",
+						p.name, rejection, statuses, &log)
 				}
 				if isUsed = false; p.isAfter {
 					wantResponse(t, send(server, "DELETE "+tableURL, key, "Authorization", "token-0"), 204, "", true)
@@ -83,7 +84,7 @@ func TestRateLimitCanSkipReads(t *testing.T) {
 		e.Any("/v1/*", echo.WrapHandler(&stubCatalog{}))
 		wantResponse(t, send(e, "DELETE "+tableURL, newKey()), 204, "", false)
 		if got := send(e, "GET "+tableURL, ""); got.Code != http.StatusTooManyRequests {
-			t.Errorf("the second request of the client got %d", got.Code)
+			t.Errorf("the client's second request returned %d, want 429", got.Code)
 		}
 	})
 }
@@ -150,7 +151,7 @@ func TestResponsesOfTheGuardPassMiddlewares(t *testing.T) {
 		}{{updateTable, "alice", 200}, {updateTable, "alice", 200}, {createTable, "alice", 422}, {updateTable, "expired", 500}} {
 			got := send(e, c.request, key, "Authorization", c.token, "Origin", "http://ui.test")
 			if got.Code != c.want || got.Header().Get("Access-Control-Allow-Origin") == "" {
-				t.Errorf("%+v: got %d %v", c, got.Code, got.Header())
+				t.Errorf("case %+v returned %d %v, want %d with a CORS header", c, got.Code, got.Header(), c.want)
 			}
 			if c.want == 500 {
 				wantError(t, got, 500, runtime.TypeStateUnknown)
@@ -199,7 +200,7 @@ func TestErrorsOfCommitsAreMappedByMiddleware(t *testing.T) {
 		wantResponse(t, send(withBody(e, firstAppend), updateTable, newKey()), 409, "conflict", false)
 		table = tableWithFirstAppend
 		if got := send(withBody(e, firstAppend), updateTable, ""); got.Code != 200 {
-			t.Errorf("the repetition of an applied commit got %d %s", got.Code, got.Body)
+			t.Errorf("retry of an applied commit returned %d %s, want 200", got.Code, got.Body)
 		}
 	})
 }
@@ -217,7 +218,7 @@ func TestProtectTakesOverFromMissingMiddleware(t *testing.T) {
 		send(e, updateTable, newKey())
 		send(e, updateTable, key)
 		if got := send(e, updateTable, key); got.Header().Get("Idempotency-Replayed") != "true" || !strings.Contains(log.String(), "add Middleware to all routes") {
-			t.Errorf("got %d %v, log: %s", got.Code, got.Header(), &log)
+			t.Errorf("retry returned %d %v, want a replay and logged advice to add Middleware; log: %s", got.Code, got.Header(), &log)
 		}
 	})
 }

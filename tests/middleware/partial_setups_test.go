@@ -38,7 +38,7 @@ func TestRevokedTokenGetsNoReplayIfTheGuardSkipsTheRead(t *testing.T) {
 			protect(e, guardOn(t, newRecords(t), runtime.Config{}))
 			send(e, "GET /v1/config", "")
 			if got := send(e, updateTable, key, "Authorization", "alice"); got.Code != 200 {
-				t.Fatalf("%s: the first request got %d", name, got.Code)
+				t.Fatalf("%s: first request returned %d, want 200", name, got.Code)
 			}
 			isRevoked = true
 			wantError(t, send(e, updateTable, key, "Authorization", "alice"), 500, runtime.TypeStateUnknown)
@@ -60,7 +60,7 @@ func TestProtectTakesOverForSecondGroup(t *testing.T) {
 		send(e, commit, newKey())
 		send(e, commit, key)
 		if got := send(e, commit, key); got.Header().Get("Idempotency-Replayed") != "true" || !strings.Contains(log.String(), "add Middleware to all routes") {
-			t.Errorf("got %d %v, log: %s", got.Code, got.Header(), &log)
+			t.Errorf("retry returned %d %v, want a replay and logged advice to add Middleware; log: %s", got.Code, got.Header(), &log)
 		}
 		isRevoked = true
 		wantError(t, send(e, commit, key), 500, runtime.TypeStateUnknown)
@@ -76,7 +76,7 @@ func TestProtectStaysOutsideIfMiddlewareGetsNewContext(t *testing.T) {
 		server := runtime.Protect(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { inner.ServeHTTP(w, r.WithContext(t.Context())) }), guard)
 		for range 3 {
 			if got := send(server, updateTable, newKey()); got.Code != 200 {
-				t.Errorf("got %d %s", got.Code, got.Body)
+				t.Errorf("commit returned %d %s, want 200", got.Code, got.Body)
 			}
 		}
 	})
@@ -114,7 +114,7 @@ func TestRepeatedCommitIsFoundBehindDecompress(t *testing.T) {
 		e.GET("/v1/*", func(c echo4.Context) error { return c.String(200, tableWithFirstAppend) })
 		e.POST("/v1/*", func(c echo4.Context) error { return c.NoContent(409) })
 		if got := serve(e, newRequest(updateTable, "", gzipped([]byte(firstAppend)), "Content-Encoding", "gzip")); got.Code != 200 {
-			t.Errorf("the repetition of an applied commit got %d %s", got.Code, got.Body)
+			t.Errorf("retry of an applied commit returned %d %s, want 200", got.Code, got.Body)
 		}
 	})
 }

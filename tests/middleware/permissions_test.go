@@ -47,10 +47,10 @@ func TestUnusualRefusalsGetNoReplay(t *testing.T) {
 				got := send(server, updateTable, key, "Authorization", authorization)
 				wantError(t, got, 500, runtime.TypeStateUnknown)
 				if strings.Contains(got.Body.String(), "private") {
-					t.Errorf("refusal %d after %d: got %d %s", rejection, first, got.Code, got.Body)
+					t.Errorf("rejection %d after %d: retry returned %d %s, want no private data", rejection, first, got.Code, got.Body)
 				}
 				if got := send(server, updateTable, key, "X-Badge", "1"); got.Code != 200 {
-					t.Errorf("refusal %d after %d: the first caller got %d", rejection, first, got.Code)
+					t.Errorf("rejection %d after %d: the original caller's retry returned %d, want 200", rejection, first, got.Code)
 				}
 			}
 		}
@@ -87,7 +87,7 @@ func TestReplayNeedsTheRightToRead(t *testing.T) {
 			for _, token := range []string{"alice", "alice-renewed", "bob"} {
 				got := send(withBody(server, `{"name":"t"}`), "POST /v1/namespaces/n/tables", key, "Authorization", token)
 				if strings.Contains(got.Body.String(), "private") == (token == "bob") {
-					t.Errorf("%s: %s got %d %s", name, token, got.Code, got.Body)
+					t.Errorf("%s: retry by %s returned %d %s, want private data withheld only from bob", name, token, got.Code, got.Body)
 				}
 			}
 		}
@@ -119,7 +119,7 @@ func TestDropDeletesItsGrants(t *testing.T) {
 		other := drop("bob")
 		isLockedOut = true
 		if got := drop("alice"); got.Code != 403 || other.Code != 403 {
-			t.Errorf("without any right: %d; another caller: %d", got.Code, other.Code)
+			t.Errorf("drop returned %d for a locked-out caller and %d for another caller, want 403 for both", got.Code, other.Code)
 		}
 	})
 }
@@ -165,7 +165,7 @@ func TestTransactionWithoutTokenCausesNoRead(t *testing.T) {
 		}
 		got := send(withBody(server, `{"table-changes":[`+strings.Join(changes, ",")+`]}`), "POST /v1/transactions/commit", newKey())
 		if got.Code != 401 || requests != 1 {
-			t.Errorf("got %d after %d requests", got.Code, requests)
+			t.Errorf("transaction returned %d after %d requests, want 401 after 1", got.Code, requests)
 		}
 	})
 }

@@ -47,7 +47,7 @@ func createOrders(t *testing.T, url string) tableClient {
 	t.Helper()
 	c := tableClient{t, url, "creator"}
 	if status, body := c.send("POST /v1/namespaces/sales/tables", "", `{"name":"orders","schema":{"type":"struct","fields":[]}}`); status != 200 {
-		t.Fatalf("create the table: %d %s", status, body)
+		t.Fatalf("createTable returned %d %s, want 200", status, body)
 	}
 	return c
 }
@@ -104,7 +104,7 @@ func (c tableClient) wantSnapshots(want ...int) {
 	c.token = "reader"
 	status, body := c.send("GET "+ordersPath, "", "")
 	if err := json.Unmarshal([]byte(body), &table); err != nil || status != 200 {
-		c.t.Fatalf("load the table: %d %s", status, body)
+		c.t.Fatalf("loadTable returned %d %s, want 200 with JSON", status, body)
 	}
 	var got []int
 	for _, snapshot := range table.Metadata.Snapshots {
@@ -135,7 +135,7 @@ func TestPostgresDisconnectBehindTimeoutLosesNoRows(t *testing.T) {
 		node := c.StartNode(router, position, runtime.Config{})
 		client, key, commit := createOrders(t, c.StartGateway(txcatalog.Disconnect, 1, node, node)), newKey(), firstSnapshot(7)
 		if status, body := client.commit(key, commit); status != 0 {
-			t.Fatalf("the first attempt got %d %s", status, body)
+			t.Fatalf("first attempt returned %d %s, want a lost response", status, body)
 		}
 		switch status, body := client.commit(key, commit); {
 		case status == 200:
@@ -143,7 +143,7 @@ func TestPostgresDisconnectBehindTimeoutLosesNoRows(t *testing.T) {
 		case status == 500 && strings.Contains(body, runtime.TypeStateUnknown) && position == txcatalog.TransactionBefore:
 			client.wantSnapshots() // the guard cannot see the rollback
 		default:
-			t.Errorf("the retry got %d %s", status, body)
+			t.Errorf("retry returned %d %s, want 200, or an unknown state if the transaction precedes the guard", status, body)
 		}
 	})
 }
@@ -171,7 +171,7 @@ func TestPostgresConflictsNeedOneConnectionEach(t *testing.T) {
 			t.Errorf("the statuses are %v, want %v", counts, want)
 		}
 		if count := c.SecondConnections(); count > 0 {
-			t.Errorf("%d reads have asked for a connection while their request held one", count)
+			t.Errorf("%d subrequests asked for a connection while their request held one, want 0", count)
 		}
 		client.wantSnapshots(slices.Index(statuses, 200) + 1)
 	})
@@ -197,7 +197,7 @@ func TestPostgresRollingDeploys(t *testing.T) {
 				key = newKey()
 			}
 			if status, body := client.commit(key, commit); status != 0 {
-				t.Fatalf("%s: the first attempt got %d %s", deploy.name, status, body)
+				t.Fatalf("%s: first attempt returned %d %s, want a lost response", deploy.name, status, body)
 			}
 			if key != "" { // Iceberg's Java client repeats only a commit with a key
 				retry, _ = client.commit(key, commit)

@@ -91,7 +91,7 @@ func TestLargeResponseIsRebuilt(t *testing.T) {
 		}
 		text := fmt.Sprint(*record, *record.Outcome)
 		if t.Logf("the record has %d bytes as text", len(text)); len(text) > 1000 || runs["GET"] > 0 || strings.Contains(text, "private") {
-			t.Errorf("%d reads, record %.1000s", runs["GET"], text)
+			t.Errorf("got %d subrequests, want 0 and a small record without secrets; record: %.1000s", runs["GET"], text)
 		}
 		table = tableJSON("a", "newer")
 		retry := send(server, updateTable, key, "Authorization", "Bearer private")
@@ -99,7 +99,7 @@ func TestLargeResponseIsRebuilt(t *testing.T) {
 		table = tableJSON("b", "another table")
 		wantError(t, send(server, updateTable, key, "Authorization", "Bearer private"), 500, runtime.TypeStateUnknown)
 		if runs["POST"] != 1 || len(retry.Header()) != 3 {
-			t.Errorf("%d runs; headers of the replay: %v", runs["POST"], retry.Header())
+			t.Errorf("got %d runs and replay headers %v, want 1 run and 3 headers", runs["POST"], retry.Header())
 		}
 	})
 }
@@ -121,7 +121,7 @@ func TestUndeclaredSecretsAreNotStored(t *testing.T) {
 			send(server, c.request, key)
 			wantResponse(t, send(server, c.request, key), 200, c.replay, true)
 			if record, err := records.Load(t.Context(), key); err != nil || strings.Contains(string(record.Outcome.Payload), "private") {
-				t.Errorf("%s: the secret is stored, or %v", c.response, err)
+				t.Errorf("response %s: want a record without the secret; Load error = %v", c.response, err)
 			}
 		}
 	})
@@ -146,7 +146,7 @@ func TestPurgeNeedsProof(t *testing.T) {
 			}), guardOn(t, newRecords(t), runtime.Config{ExecutionTimeout: time.Minute}))
 			send(server, "DELETE "+tableURL+c.query, key)
 			if send(server, "DELETE "+tableURL+c.query, key); drops != c.want {
-				t.Errorf("%+v: %d drops", c, drops)
+				t.Errorf("case %+v: the drop ran %d times, want %d", c, drops, c.want)
 			}
 		})
 	}
@@ -180,11 +180,11 @@ func TestPrincipalInsideProtect(t *testing.T) {
 		wantError(t, send(server, updateTable, key, "Authorization", "bob-1"), 422, runtime.TypeKeyReused)
 		wantError(t, send(server, updateTable, key, "Authorization", "expired"), 500, runtime.TypeStateUnknown)
 		if got := send(server, updateTable, newKey()); got.Code != 401 {
-			t.Errorf("a first request without a token got %d", got.Code)
+			t.Errorf("first request without a token returned %d, want 401", got.Code)
 		}
 		large, w := httptest.NewRequest("POST", tableURL, iotest.ErrReader(errors.New("the body was read"))), httptest.NewRecorder()
 		if server.ServeHTTP(w, large); w.Code != 401 {
-			t.Errorf("a large request without a token got %d", w.Code)
+			t.Errorf("large request without a token returned %d, want 401", w.Code)
 		}
 	})
 }
@@ -205,7 +205,7 @@ func TestGuardOnSingleRoute(t *testing.T) {
 			send(mux, "DELETE "+tableURL, key, "X-Api-Key", "1")
 			wantResponse(t, send(mux, "DELETE "+tableURL, key, "X-Api-Key", "1"), 204, "", true)
 			if got := send(mux, "DELETE "+tableURL, key); got.Code != 401 || drops != 1 {
-				t.Errorf("without credentials: %d, after %d drops", got.Code, drops)
+				t.Errorf("drop without credentials returned %d after %d runs, want 401 after 1", got.Code, drops)
 			}
 		}
 	})
@@ -240,7 +240,7 @@ func TestAuthorizeWithProtect(t *testing.T) {
 			return nil
 		}})
 		if text := panicOf(func() { runtime.Protect(http.NewServeMux(), guard) }); !strings.Contains(text, "Config.Authorize") {
-			t.Errorf("without an inner layer: %q", text)
+			t.Errorf("Protect without an inner layer panicked with %q, want a message about Config.Authorize", text)
 		}
 		e, key := echo4.New(), newKey()
 		e.Use(echo4.WrapMiddleware(authenticate))
@@ -255,7 +255,7 @@ func TestAuthorizeWithProtect(t *testing.T) {
 			got = append(got, response.Code)
 		}
 		if diff := cmp.Diff([]int{403, 401, 200, 500, 200}, got); diff != "" {
-			t.Error(diff)
+			t.Errorf("response statuses mismatch (-want +got):\n%s", diff)
 		}
 	})
 }
@@ -300,7 +300,7 @@ func TestRefusalBeforeReservation(t *testing.T) {
 				wantError(t, retry, 500, runtime.TypeStateUnknown)
 			}
 			if status := <-first; status != 503 || retry.Code != want || runs != 0 {
-				t.Errorf("node %d: first %d, retry %d, %d runs", retryNode, status, retry.Code, runs)
+				t.Errorf("node %d: first attempt returned %d and the retry %d after %d runs, want 503 and %d after 0", retryNode, status, retry.Code, runs, want)
 			}
 		})
 	}

@@ -24,7 +24,7 @@ func TestRefusedRetryIsLoggedOnce(t *testing.T) {
 		runtime.WriteError(w, retry, guard.Refuse(retry, generated.OperationUpdateTable, runtime.Errorf(http.StatusUnauthorized, "", "expired")))
 		wantError(t, w, 500, runtime.TypeStateUnknown)
 		if text := log.String(); strings.Count(text, "\n") != 1 || !strings.Contains(text, key) || !strings.Contains(text, "rule=refused-retry") {
-			t.Errorf("the log has:\n%s", text)
+			t.Errorf("want one log line with the key and rule=refused-retry, got:\n%s", text)
 		}
 	})
 }

@@ -36,12 +36,12 @@ func TestRefusedCallerGetsNoReplay(t *testing.T) {
 				key, isRetry := newKey(), false
 				server := p.build(guardOn(t, newRecords(t), runtime.Config{}), checkWith(func(r *http.Request) int { return c.refusal(r, isRetry) }), &stubCatalog{})
 				if got := send(server, updateTable, key, c.first...); got.Code != 200 {
-					t.Fatalf("%s, %s: the first request got %d", p.name, name, got.Code)
+					t.Fatalf("%s, %s: first request returned %d, want 200", p.name, name, got.Code)
 				}
 				isRetry = true
 				got := send(server, updateTable, key, c.retry...)
 				if wantError(t, got, 500, runtime.TypeStateUnknown); strings.Contains(got.Body.String(), "private") {
-					t.Errorf("%s, %s: got %s", p.name, name, got.Body)
+					t.Errorf("%s, %s: retry returned %s, want no private data", p.name, name, got.Body)
 				}
 			}
 		}
@@ -79,7 +79,7 @@ func TestKeyBelongsToTenant(t *testing.T) {
 		cfg := runtime.Config{TenantHeaders: []string{"X-Organization"}}
 		cfg.TenantHeaders[0] += ": a"
 		if _, err := runtime.NewGuard(nil, cfg); err == nil || !strings.Contains(err.Error(), "TenantHeaders") {
-			t.Errorf("an invalid name gives %v", err)
+			t.Errorf("NewGuard with an invalid header name: error = %v, want it to name TenantHeaders", err)
 		}
 	})
 }
@@ -153,7 +153,7 @@ func TestProtectCoversOperationsWithoutFunction(t *testing.T) {
 			key := newKey()
 			send(server, request, key)
 			if got := send(server, request, key); got.Code != 200 || got.Header().Get("Idempotency-Replayed") != "true" {
-				t.Errorf("%s: the retry got %d %v", request, got.Code, got.Header())
+				t.Errorf("%s: retry returned %d %v, want a replayed 200", request, got.Code, got.Header())
 			}
 		}
 	})

@@ -39,7 +39,7 @@ func TestSameRequestWithAndWithoutKey(t *testing.T) {
 		without := send(server, "POST /v1/namespaces?a=b", "", headers...).Body.String()
 		with := send(server, "POST /v1/namespaces?a=b", newKey(), headers...).Body.String()
 		if with != without || !strings.Contains(with, requestBody) || !strings.Contains(with, "Accept-Encoding:[gzip;q=0.5]") {
-			t.Errorf("with a key: %swithout: %s", with, without)
+			t.Errorf("want the handler to see the original request in both cases\nwith a key: %swithout: %s", with, without)
 		}
 	})
 }
@@ -66,7 +66,8 @@ func TestCompressedResponse(t *testing.T) {
 			wantResponse(t, retry, 200, `{"config":{"a":"b"}}`, true)
 			wantResponse(t, config, 200, `{"config":{"a":"b","token":"secret"},"idempotency-key-lifetime":"PT30M"}`, false)
 			if first.Header().Get("Content-Encoding") != coding.name || retry.Header().Get("Content-Encoding")+config.Header().Get("Content-Encoding") != "" {
-				t.Errorf("headers: %v, %v, %v", first.Header(), retry.Header(), config.Header())
+				t.Errorf("got headers %v (first), %v (retry) and %v (config), want Content-Encoding %s only on the first",
+					first.Header(), retry.Header(), config.Header(), coding.name)
 			}
 		}
 	})
@@ -117,7 +118,7 @@ func TestConfig(t *testing.T) {
 			}), "GET /iceberg/v1/config?warehouse=w", "")
 			wantResponse(t, got, 200, want, false)
 			if length := got.Result().ContentLength; length != -1 && length != int64(got.Body.Len()) {
-				t.Errorf("Content-Length is %d for %s", length, got.Body)
+				t.Errorf("Content-Length = %d, want the length of %s", length, got.Body)
 			}
 		}
 	})
@@ -134,7 +135,7 @@ func TestAuthorizeBeforeReplay(t *testing.T) {
 		server, key := wrap(succeed), newKey()
 		for _, request := range []string{createTable, "GET /v1/namespaces"} {
 			if first, retry := send(server, request, key, "Role", "admin"), send(server, request, key); first.Code != 200 || retry.Code != 403 {
-				t.Errorf("%s: %d, then %d without rights", request, first.Code, retry.Code)
+				t.Errorf("%s returned %d, then %d without permission; want 200, then 403", request, first.Code, retry.Code)
 			}
 		}
 	})

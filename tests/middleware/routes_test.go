@@ -66,7 +66,7 @@ func TestKeyBelongsToPath(t *testing.T) {
 		wantResponse(t, send(server, "POST /one/v1/a/b/namespaces", key), 200, "", true)
 		for _, other := range []string{"POST /two/v1/a/b/namespaces", "POST /one/v1/c/b/namespaces"} {
 			if got := send(server, other, key); got.Code != http.StatusUnprocessableEntity {
-				t.Errorf("%s got %d", other, got.Code)
+				t.Errorf("%s with a reused key returned %d, want 422", other, got.Code)
 			}
 		}
 	})
@@ -89,7 +89,7 @@ func TestWrongSetup(t *testing.T) {
 		t.Run(want, func(t *testing.T) {
 			defer func() {
 				if got := fmt.Sprint(recover()); !strings.Contains(got, want) {
-					t.Errorf("panic: %s", got)
+					t.Errorf("setup panicked with %q, want %q", got, want)
 				}
 			}()
 			op := *generated.OperationUpdateTable
@@ -114,7 +114,7 @@ func TestGeneratedHandlerBehindMiddleware(t *testing.T) {
 		wantResponse(t, send(server, "POST /v1/namespaces", key), 200, `{"namespace":["sales"]}`, false)
 		wantResponse(t, send(server, "POST /v1/namespaces", key), 200, `{"namespace":["sales"]}`, true)
 		if got := send(server, "DELETE /v1/namespaces/sales", newKey()); got.Code != http.StatusNotImplemented {
-			t.Errorf("an error of the handler became %d", got.Code)
+			t.Errorf("drop returned %d, want the handler's 501", got.Code)
 		}
 	})
 }

@@ -109,7 +109,7 @@ func TestCodeOfEarlierReleasesStillRunsAgain(t *testing.T) {
 		})
 		send(server, "DELETE "+indexURL, key)
 		if send(server, "DELETE "+indexURL, key); fmt.Sprint(takenOver) != "[false true]" {
-			t.Errorf("the runs see TakenOver as %v", takenOver)
+			t.Errorf("TakenOver in each run = %v, want [false true]", takenOver)
 		}
 	})
 }
@@ -151,12 +151,13 @@ func TestReplayOfNewOperations(t *testing.T) {
 				}
 				retry("first")
 				if record, err := records.Load(t.Context(), key); err != nil || strings.Contains(string(record.Outcome.Payload), "private") {
-					t.Errorf("%s, %s: the secret is stored, or %v", name, position, err)
+					t.Errorf("%s, %s: want a record without the secret; Load error = %v", name, position, err)
 				}
 				first, other := retry("first"), retry("other")
 				isRevoked = true
 				if revoked := retry("first"); first != 200 || other != c.otherCaller || revoked == 200 {
-					t.Errorf("%s, %s: the first caller gets %d, another %d, and the first %d without its right", name, position, first, other, revoked)
+					t.Errorf("%s, %s: got %d for the original caller, %d for another and %d after revocation; want 200, %d and not 200",
+						name, position, first, other, revoked, c.otherCaller)
 				}
 			})
 		}

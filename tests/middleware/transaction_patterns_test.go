@@ -38,7 +38,7 @@ func TestPanicReachesMiddleware(t *testing.T) {
 			code := 0
 			text := panicOf(func() { code = send(h, updateTable, k).Code })
 			if c.commits != 0 || (code == 500) != (value == "halfway") {
-				t.Errorf("key %v, panic with %v: %d commits, status %d, panic %q", key, value, c.commits, code, text)
+				t.Errorf("key %v, panic with %v: got %d commits, status %d and panic %q; want no commits, and a 500 only for halfway", key, value, c.commits, code, text)
 			}
 		})
 	}
@@ -80,7 +80,8 @@ func TestMiddlewareRepeatsItsTransaction(t *testing.T) {
 			}
 			got := serve(e, newRequest(updateTable, key, []byte(firstAppend)))
 			if got.Code != want || c.commits != commits {
-				t.Errorf("%s: got %d after %v, %d runs, %d commits: %.150s", mode, got.Code, time.Since(start), c.runs, c.commits, got.Body)
+				t.Errorf("%s: commit returned %d after %v, %d runs and %d commits, want %d and %d commits; body: %.150s",
+					mode, got.Code, time.Since(start), c.runs, c.commits, want, commits, got.Body)
 			}
 		})
 	}
@@ -163,7 +164,7 @@ func TestSlowCommitBehindTimeoutRunsOnce(t *testing.T) {
 			d.mu.Lock()
 			defer d.mu.Unlock()
 			if d.runs != 1 || d.commits != 1 {
-				t.Errorf("%s: %d, %d: %d runs, %d commits", request, first.Code, retry.Code, d.runs, d.commits)
+				t.Errorf("%s returned %d, then %d, after %d runs and %d commits; want 1 run and 1 commit", request, first.Code, retry.Code, d.runs, d.commits)
 			}
 		})
 	}
@@ -178,7 +179,7 @@ func TestRefusedReadDoesNotUseOpenTransaction(t *testing.T) {
 		serve(s, newRequest(updateTable, key, []byte(firstAppend)))
 		<-time.After(time.Minute)
 		if got := serve(s, newRequest(updateTable, key, []byte(firstAppend))); got.Code != 500 {
-			t.Errorf("no commit succeeds, but the retry got %d %v", got.Code, got.Header())
+			t.Errorf("retry returned %d %v, want 500 because no commit succeeded", got.Code, got.Header())
 		}
 	})
 }
@@ -207,7 +208,7 @@ func TestErrorIsReplayedBehindEarlyContentCoding(t *testing.T) {
 		key := newKey()
 		first, retry := send(e, "POST /v1/namespaces", key), send(e, "POST /v1/namespaces", key)
 		if retry.Code != first.Code || retry.Body.String() != first.Body.String() {
-			t.Errorf("%d %s, then %d %s", first.Code, first.Body, retry.Code, retry.Body)
+			t.Errorf("first request returned %d %s and the retry %d %s, want identical responses", first.Code, first.Body, retry.Code, retry.Body)
 		}
 	})
 }
@@ -237,7 +238,7 @@ func TestPanicWhileResponsePassesFreesKey(t *testing.T) {
 		key := newKey()
 		panicOf(func() { serve(e, newRequest(updateTable, key, []byte(firstAppend))) })
 		if got := serve(e, newRequest(updateTable, key, []byte(firstAppend))); got.Code != 200 {
-			t.Errorf("the retry got %d %.120s", got.Code, got.Body)
+			t.Errorf("retry returned %d %.120s, want 200", got.Code, got.Body)
 		}
 	})
 }
@@ -278,7 +279,8 @@ func TestFailedCommitBehindGuardIsNoSuccess(t *testing.T) {
 				c.beforeCommit = nil
 				for _, replayed := range []string{"", "true"} {
 					if got := send(h, request, key); got.Code > 204 || got.Header().Get("Idempotency-Replayed") != replayed || c.commits != 1 {
-						t.Errorf("%s, %s: the retry got %d %v after %d commits", name, request, got.Code, got.Header(), c.commits)
+						t.Errorf("%s, %s: retry returned %d %v after %d commits, want success with Idempotency-Replayed %q after 1",
+							name, request, got.Code, got.Header(), c.commits, replayed)
 					}
 				}
 			})

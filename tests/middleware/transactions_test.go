@@ -140,7 +140,7 @@ func TestSuccessIsStoredAfterCommitOfMiddleware(t *testing.T) {
 					var first *httptest.ResponseRecorder
 					switch text := panicOf(func() { first = send(h, request, key) }); {
 					case (first == nil) != (server.first == wantsPanic):
-						t.Fatalf("panic: %s", text)
+						t.Fatalf("first request: panic = %q, want a panic = %t", text, server.first == wantsPanic)
 					case server.first == wantsUnknown:
 						wantError(t, first, 500, runtime.TypeStateUnknown)
 					case first != nil:
@@ -149,7 +149,8 @@ func TestSuccessIsStoredAfterCommitOfMiddleware(t *testing.T) {
 					c.beforeCommit = nil
 					for _, replayed := range []string{"", "true"} {
 						if got := send(h, request, key); got.Code > 204 || got.Header().Get("Idempotency-Replayed") != replayed || c.commits != 1 || c.runs != 2 {
-							t.Errorf("the retry got %d %v after %d runs and %d commits", got.Code, got.Header(), c.runs, c.commits)
+							t.Errorf("retry returned %d %v after %d runs and %d commits, want success with Idempotency-Replayed %q after 2 runs and 1 commit",
+								got.Code, got.Header(), c.runs, c.commits, replayed)
 						}
 					}
 				})
@@ -175,7 +176,7 @@ func TestDuplicateWaitsForCommitOfMiddleware(t *testing.T) {
 		wantError(t, send(server, updateTable, key), 503, runtime.TypeInProgress)
 		close(commit)
 		if status, retry := <-first, send(server, updateTable, key); status != 200 || retry.Header().Get("Idempotency-Replayed") != "true" {
-			t.Errorf("got %d, and then %d %v", status, retry.Code, retry.Header())
+			t.Errorf("first request returned %d and the retry %d %v, want 200 and a replay", status, retry.Code, retry.Header())
 		}
 	})
 }
@@ -191,11 +192,11 @@ func TestChangeThatIsRolledBackIsNoSuccess(t *testing.T) {
 		c := &stagingCatalog{committed: emptyTable, afterChange: func() error { return io.ErrClosedPipe }}
 		h, key := withBody(transactingEcho4(guardOn(t, newRecords(t), runtime.Config{ConsistentReads: true}), c), register), newKey()
 		if got := send(h, "POST /v1/namespaces/n/register", key); got.Code != 500 || !strings.Contains(got.Body.String(), echoFailure) || c.commits != 0 {
-			t.Fatalf("got %d %s after %d commits", got.Code, got.Body, c.commits)
+			t.Fatalf("register returned %d %s after %d commits, want Echo's 500 after 0", got.Code, got.Body, c.commits)
 		}
 		c.afterChange = nil
 		if got := send(h, "POST /v1/namespaces/n/register", key); got.Code != 200 || c.commits != 1 {
-			t.Errorf("the retry got %d %s after %d commits", got.Code, got.Body, c.commits)
+			t.Errorf("retry returned %d %s after %d commits, want 200 after 1", got.Code, got.Body, c.commits)
 		}
 	})
 }

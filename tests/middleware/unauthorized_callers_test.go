@@ -92,7 +92,7 @@ func TestRefusedRequestCostsLittle(t *testing.T) {
 						got, status := allocated(ours)
 						_, err := records.Load(t.Context(), key)
 						if got-base > 1<<20 || status < 300 || status >= 500 || checks > 5 || !errors.Is(err, store.ErrNotFound) {
-							t.Errorf("%s, refusal %d, %s, key %q: status %d, %d KiB more than the control, %d requests, record: %v",
+							t.Errorf("%s, rejection %d, %s, key %q: got status %d, %d KiB over the control, %d requests and Load error %v; want a 3xx or 4xx, at most 1024 KiB and 5 requests, and ErrNotFound",
 								p.name, rejection.status, c.name, key, status, (got-base)>>10, checks, err)
 						}
 					}
@@ -119,7 +119,8 @@ func TestLargeCommitOfUnknownCallerIsAppliedOnce(t *testing.T) {
 			for _, replayed := range []string{"", "true"} {
 				got := serve(server, newRequest(updateTable, key, body, "Authorization", "alice"))
 				if got.Code != 200 || got.Header().Get("Idempotency-Replayed") != replayed || catalog.mutations.Load() != 1 {
-					t.Errorf("%s: got %d %v after %d mutations", p.name, got.Code, got.Header(), catalog.mutations.Load())
+					t.Errorf("%s: commit returned %d %v after %d runs, want 200 with Idempotency-Replayed %q after 1",
+						p.name, got.Code, got.Header(), catalog.mutations.Load(), replayed)
 				}
 			}
 		}
@@ -135,7 +136,7 @@ func TestResponseOfRouterIsNotStored(t *testing.T) {
 			for _, token := range []string{"", "alice"} {
 				got := send(server, "POST /elsewhere/v1/namespaces", key, "Authorization", token)
 				if _, err := records.Load(t.Context(), key); got.Code/100 != 4 || !errors.Is(err, store.ErrNotFound) {
-					t.Errorf("%s, token %q: got %d, record: %v", p.name, token, got.Code, err)
+					t.Errorf("%s, token %q: got status %d and Load error %v, want a 4xx and ErrNotFound", p.name, token, got.Code, err)
 				}
 			}
 		}
@@ -192,7 +193,7 @@ func TestRefusedClientsTakeTurnsAtTheStore(t *testing.T) {
 			for range 5 {
 				synctest.Wait()
 				if beside := commit("alice"); beside > 2*alone {
-					t.Errorf("%s: a commit takes %v beside refused clients, and %v alone", p.name, beside, alone)
+					t.Errorf("%s: a commit took %v alongside rejected clients and %v alone, want at most twice as long", p.name, beside, alone)
 				}
 			}
 			clients.Wait()
@@ -235,7 +236,7 @@ func medianOfCommits(b *testing.B, server http.Handler, refusedClients int) (mic
 		<-time.After(2 * time.Millisecond)
 		start := time.Now()
 		if got := send(server, updateTable, newKey(), "Authorization", "alice"); got.Code != http.StatusOK {
-			b.Error(got.Code, got.Body)
+			b.Errorf("commit returned %d %s, want 200", got.Code, got.Body)
 		}
 		times[i] = time.Since(start)
 	}

@@ -85,8 +85,8 @@ func TestAccessLogHasTheStatusOfTheClient(t *testing.T) {
 							want = http.StatusNotFound
 						}
 						if a.logged != want {
-							t.Errorf("%s, Echo %d, %s, HandleError %t, %s: the client gets %d, and the log has %d",
-								api, echoVersion, place, handlesError, request, status, a.logged)
+							t.Errorf("%s, Echo %d, %s, HandleError %t, %s: returned %d and logged %d, want %d in the log",
+								api, echoVersion, place, handlesError, request, status, a.logged, want)
 						}
 					}
 				}
@@ -101,6 +101,6 @@ func TestMiddlewareStillServesPathsBesideTheAPI(t *testing.T) {
 	e.Use(middleware4.StaticWithConfig(middleware4.StaticConfig{HTML5: true, Filesystem: http.FS(fstest.MapFS{"index.html": {Data: []byte("start page")}})}))
 	generated.Register(e, generated.API{}, nil)
 	if got := (version{}).send(e, "GET /ui/tables"); got.Body.String() != "start page" {
-		t.Errorf("got %d %s", got.Code, got.Body)
+		t.Errorf("GET /ui/tables returned %d %s, want the start page", got.Code, got.Body)
 	}
 }

@@ -60,7 +60,7 @@ func TestOuterRouterKeepsItsPathValues(t *testing.T) {
 		r.SetPathValue("id", "a")
 		server.ServeHTTP(httptest.NewRecorder(), r.WithContext(t.Context()))
 		if id, tenant := r.PathValue("id"), r.PathValue("tenant"); id != "a" || tenant != "" {
-			t.Errorf("%s: the outer router has the id %q and the tenant %q", name, id, tenant)
+			t.Errorf("%s: the outer router's path values are id %q and tenant %q, want a and none", name, id, tenant)
 		}
 	}
 }

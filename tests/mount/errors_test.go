@@ -96,7 +96,7 @@ func TestErrorHandlerThatRespondsWith200(t *testing.T) {
 			for habits := range 4 {
 				a := app{api: &generated.API{}, auth: returns(err), errorStatus: 200, logs: habits&1 > 0, setsHandlerLater: habits&2 > 0}
 				if w := v.send(v.build(a, v.base), "DELETE /v1/namespaces/n"); w.Code != want {
-					t.Errorf("habits %02b, %v: %s", habits, err, icebergError(w))
+					t.Errorf("habits %02b, error %v: drop returned %s, want %d", habits, err, icebergError(w), want)
 				}
 			}
 		}
@@ -124,7 +124,7 @@ func TestOwnRoutesAreUnchanged(t *testing.T) {
 			}
 		}
 		if !strings.Contains(log.String(), `needs Protect; otherwise its retry runs again" operation=createNamespace`) {
-			t.Errorf("the log does not name the own route without the guard: %s", log)
+			t.Errorf("the log does not mention the unguarded application route: %s", log)
 		}
 	})
 }
@@ -147,7 +147,7 @@ func TestOwnRouteThatFunctionWouldReplace(t *testing.T) {
 				report = fmt.Sprint(refusal)
 			}
 			if isKept := want == "/credentials"; strings.Contains(report, want) == isKept {
-				t.Errorf("%s: the report is %q", own, report)
+				t.Errorf("route %s: panic or log = %q, want a mention of %s = %t", own, report, want, !isKept)
 			}
 		}
 	})
@@ -178,7 +178,7 @@ func TestTeamsErrorHandlerChoosesTheStatus(t *testing.T) {
 		for _, isLater := range []bool{false, true} {
 			a := app{api: &generated.API{}, auth: returns(v.httpError(400, "missing key")), errorStatus: 401, setsHandlerLater: isLater}
 			if got := icebergError(v.send(v.build(a, v.base), "GET /v1/config")); got != "401 NotAuthorizedException: missing key" {
-				t.Error(got)
+				t.Errorf("GET /v1/config returned %q, want 401 NotAuthorizedException: missing key", got)
 			}
 		}
 	})
@@ -190,7 +190,7 @@ func TestPanicOfMiddleware(t *testing.T) {
 		for _, guard := range []*runtime.Guard{guard, nil} {
 			a := app{api: &generated.API{}, guard: guard, recoversInPre: true, auth: func(step) (bool, error) { panic("secret") }}
 			if got := icebergError(v.send(v.build(a, v.base), "DELETE /v1/namespaces/n")); got != "500 InternalServerException: Internal Server Error" {
-				t.Errorf("with a guard: %t: %s", guard != nil, got)
+				t.Errorf("guard enabled = %t: drop returned %q, want a generic 500", guard != nil, got)
 			}
 		}
 	})
@@ -203,7 +203,7 @@ func TestUnknownPathOfTheAPI(t *testing.T) {
 		h := v.build(app{api: api}, v.base)
 		for _, request := range []string{"GET /v1/namespaces/n/indexes", "DELETE /v1/namespaces/mine/views/v/v1/namespaces/yours/views/v"} {
 			if got := icebergError(v.send(h, request)); !strings.HasPrefix(got, "400 BadRequestException: No route") {
-				t.Errorf("%s: %s", request, got)
+				t.Errorf("%s returned %q, want a 400 about the missing route", request, got)
 			}
 		}
 	})

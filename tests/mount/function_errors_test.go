@@ -271,23 +271,23 @@ func TestFunctionErrorTakesEchosWay(t *testing.T) {
 				h, headers := a.start(), s.headers()
 				w := s.send(h, request, headers...)
 				if got := icebergError(w); got != want || w.Header().Get("X-Reason") != "rows" {
-					t.Errorf("habits %04b, %s: %s, %v", habits, request, got, w.Header())
+					t.Errorf("habits %04b: %s returned %q with headers %v, want %q with the X-Reason header", habits, request, got, w.Header(), want)
 				}
 				calls := 1
 				if a.loggerHandles && a.setsHandlerLater { // the logger calls that handler directly
 					calls = 2
 				}
 				if len(a.handled) != calls || !errors.Is(a.handled[0], failure) {
-					t.Errorf("habits %04b, %s: the error handler got %v", habits, request, a.handled)
+					t.Errorf("habits %04b, %s: the error handler received %v, want %v in %d calls", habits, request, a.handled, failure, calls)
 				}
 				if len(a.logged) != 1 || !errors.Is(a.logged[0], failure) || a.loggedStatus != 404 {
-					t.Errorf("habits %04b, %s: the logger got %d, %v", habits, request, a.loggedStatus, a.logged)
+					t.Errorf("habits %04b, %s: the logger saw %d %v, want one 404 with %v", habits, request, a.loggedStatus, a.logged, failure)
 				}
 
 				w = s.send(h, request, headers...)
 				wantsReplay := s.hasKey && request == dropTable
 				if got := icebergError(w); got != want || wantsReplay != (w.Header().Get("Idempotency-Replayed") == "true") {
-					t.Errorf("habits %04b, retry of %s: %s, %v", habits, request, got, w.Header())
+					t.Errorf("habits %04b: retry of %s returned %q with headers %v, want %q with replayed = %t", habits, request, got, w.Header(), want, wantsReplay)
 				}
 			}
 		}
@@ -336,11 +336,11 @@ func TestUnknownOutcomeStaysUnknown(t *testing.T) {
 		a := s.newTeam(nil, mapsAllTo(400))
 		a.function = func(context.Context) error { panic("secret") }
 		if s.expect(t, a, updateTable, unknown); len(a.logged) != 1 {
-			t.Errorf("after a panic, the logger got %v", a.logged)
+			t.Errorf("after a panic, the logger saw %v, want one error", a.logged)
 		}
 		header := s.expect(t, s.newTeam(errUnknown, mapsAllTo(503)), updateTable, "503 ")
 		if asksForRetry := header.Get("Retry-After") == "3"; asksForRetry != s.isTransactional {
-			t.Errorf("the 503 has the headers %v", header)
+			t.Errorf("the 503 has headers %v, want Retry-After: 3 only in transactional mode", header)
 		}
 		for _, status := range []int{400, 409, 429, 501} {
 			s.expect(t, s.newTeam(errUnknown, mapsAllTo(status)), updateTable, unknown)
@@ -375,7 +375,7 @@ func TestStatusForUnknownErrorsMakesNoOutageFinal(t *testing.T) {
 				a.function = func(context.Context) error { return nil }
 				retry := s.send(h, dropTable, headers...)
 				if first.Code < http.StatusInternalServerError || retry.Code != http.StatusNoContent {
-					t.Errorf("%d for all errors: %q gets %d, and the retry %d", status, outage, first.Code, retry.Code)
+					t.Errorf("catch-all status %d, error %q: drop returned %d and its retry %d, want 5xx and 204", status, outage, first.Code, retry.Code)
 				}
 			}
 		}
@@ -404,7 +404,7 @@ func TestTransactionAfterMappedError(t *testing.T) {
 			}
 			s.expect(t, a, dropTable, "404 ")
 			if s.expect(t, a, dropTable, "204 "); len(a.logged) != 1 { // the store repeats the transaction
-				t.Errorf("the logger got %v", a.logged)
+				t.Errorf("the logger saw %v, want one error", a.logged)
 			}
 		}
 	})
@@ -426,7 +426,7 @@ func TestMiddlewaresAfterFunctionError(t *testing.T) {
 					a := &team{version: s.version, guard: s.guard, respond: mapsNoRows, around: around, compresses: compresses}
 					a.function = func(context.Context) error { runs++; return failure }
 					if s.expect(t, a, updateTable, want); runs != 1 {
-						t.Errorf("%s: the function ran %d times", name, runs)
+						t.Errorf("%s: the function ran %d times, want 1", name, runs)
 					}
 				}
 			}
@@ -440,7 +440,7 @@ func TestErrorsOfEchosMiddlewares(t *testing.T) {
 			a := &team{version: s.version, guard: s.guard, loggerHandles: true}
 			a.function = func(context.Context) error { return context.DeadlineExceeded } // ContextTimeout looks only at the error
 			if header := s.expect(t, a, request, "503 "); header.Get("Retry-After") != "" || a.loggedStatus != 503 {
-				t.Errorf("%s: the logger got %d, and the headers are %v", request, a.loggedStatus, header)
+				t.Errorf("%s: the logger saw %d and the headers are %v, want 503 without Retry-After", request, a.loggedStatus, header)
 			}
 		}
 
@@ -451,7 +451,7 @@ func TestErrorsOfEchosMiddlewares(t *testing.T) {
 			h.ServeHTTP(w, r)
 		}), updateTable+strings.Repeat(" ", 100), s.headers()...)
 		if got := icebergError(w); !strings.HasPrefix(got, "413 PayloadTooLargeException") || len(a.handled) != 1 || len(a.logged) != 1 {
-			t.Errorf("%s; the error handler got %v, and the logger %v", got, a.handled, a.logged)
+			t.Errorf("got %q with handled errors %v and logged errors %v, want 413 and one of each", got, a.handled, a.logged)
 		}
 	})
 }
@@ -468,7 +468,7 @@ func TestFunctionErrorBehindProtect(t *testing.T) {
 					a.hasProtect = true
 					a.setsHandlerLater = habits&2 > 0
 					if s.expect(t, a, request, "404 NoSuchTableException: gone"); len(a.handled) != 1 || len(a.logged) != 1 {
-						t.Errorf("%v, habits %02b, %s: the error handler got %v, and the logger %v", mode, habits, request, a.handled, a.logged)
+						t.Errorf("%v, habits %02b, %s: got handled errors %v and logged errors %v, want one of each", mode, habits, request, a.handled, a.logged)
 					}
 				}
 			}
@@ -506,7 +506,7 @@ func TestReadsOfGuardPassErrorHandler(t *testing.T) {
 			w = s.send(h, dropTable, append(headers, "Authorization", token)...)
 		}
 		if w.Code != http.StatusNoContent {
-			t.Error(icebergError(w))
+			t.Errorf("retry with a new token returned %s, want 204", icebergError(w))
 		}
 	})
 }

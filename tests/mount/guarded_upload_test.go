@@ -14,7 +14,7 @@ func TestUploadToGuardedRouteLeavesNoFile(t *testing.T) {
 		v := &visit{ownRoute: ownRoutes["upload"]}
 		guarded := runtime.Middleware(newQuietGuard(t, runtime.Config{}), []*runtime.Operation{op})(ownMux(v))
 		if got := v.send(t, guarded, key); !strings.HasSuffix(got, "file left on disk: false") {
-			t.Errorf("with the key %q:\n%s", key, got)
+			t.Errorf("upload with key %q: want no file left on disk, got:\n%s", key, got)
 		}
 	}
 }

@@ -88,7 +88,7 @@ func TestFunctionReadsValuesOfTeamsOwnContext(t *testing.T) {
 		version{}.send(e, "HEAD /v1/namespaces/n", "Authorization", "ana")
 		version{}.send(e, "HEAD /v1/namespaces/n", "Authorization", "ben")
 		if fmt.Sprint(users) != "[ana ben]" || first.Value("user") == "ben" {
-			t.Errorf("the functions have read %v, and the first context now has %v", users, first.Value("user"))
+			t.Errorf("the functions saw users %v and the first context now holds %v, want [ana ben] and not ben", users, first.Value("user"))
 		}
 	}
 }
@@ -111,7 +111,7 @@ func TestEachMiddlewareRunsOnce(t *testing.T) {
 		replay := v.send(h, commit, "Idempotency-Key", key)
 		v.send(h, "GET /v1/namespaces/n/tables/u")
 		if want := "[pre group:t update:t pre group:t update:t pre group:u]"; fmt.Sprint(calls) != want || replay.Header().Get("Idempotency-Replayed") != "true" {
-			t.Errorf("got %v, want %s; the retry has got %s", calls, want, icebergError(replay))
+			t.Errorf("calls = %v, want %s; the retry returned %s, want a replay", calls, want, icebergError(replay))
 		}
 	})
 }
@@ -134,7 +134,7 @@ func TestMiddlewaresSeeTheNamesThatTheFunctionGets(t *testing.T) {
 				seen = nil
 				v.send(h, "HEAD /v1/namespaces/"+name+"/tables/"+name, "X-Client-Version", client)
 				if len(seen) != 3 || seen[0] != seen[2] || seen[1] != seen[2] {
-					t.Errorf("%s sends %s, and the middlewares and the function see %q", client, name, seen)
+					t.Errorf("client %s, name %s: the middleware and the function saw %q, want three identical values", client, name, seen)
 				}
 			}
 		}
@@ -156,7 +156,7 @@ func TestReplayNeedsTheMiddlewareOfTheLoad(t *testing.T) {
 		key := uuid.Must(uuid.NewV7()).String()
 		for _, mayRead = range []bool{true, true, false} {
 			if w := v.send(h, commit, "Idempotency-Key", key); strings.Contains(w.Body.String(), "s3://secret") != mayRead {
-				t.Errorf("with the right %t: %s", mayRead, icebergError(w))
+				t.Errorf("read permission = %t: commit returned %s, want the location only with permission", mayRead, icebergError(w))
 			}
 		}
 	})
@@ -189,7 +189,7 @@ func TestRefusedRetryOfCommit(t *testing.T) {
 			v.send(h, commit, "Idempotency-Key", key, "Authorization", "valid")
 			retry := icebergError(v.send(h, commit, "Idempotency-Key", key))
 			if !strings.HasPrefix(first, "401 NotAuthorizedException") || !strings.HasPrefix(retry, "500 CommitStateUnknownException") {
-				t.Errorf("%s: before the commit %s, and after it %s", name, first, retry)
+				t.Errorf("%s: unauthenticated commit returned %q before it was applied and %q after, want 401 and an unknown state", name, first, retry)
 			}
 		}
 	})
@@ -224,7 +224,7 @@ func TestMiddlewaresOfPreStillChangeTheRoute(t *testing.T) {
 		version{}.send(e, "DELETE /api/v1/namespaces/old/tables/c")
 		version{}.send(e, "POST /api/v1/namespaces/n/tables/d", "X-HTTP-Method-Override", "DELETE")
 		if w := (version{}).send(e, "POST /own", "X-HTTP-Method-Override", "DELETE"); w.Code != http.StatusNoContent || fmt.Sprint(dropped) != "[n n.a n n.b new new.c n n.d]" {
-			t.Errorf("e.Pre after Mount is %t: dropped %v, and the own route has sent %d", isLater, dropped, w.Code)
+			t.Errorf("e.Pre after Mount = %t: dropped %v and /own returned %d, want [n n.a n n.b new new.c n n.d] and 204", isLater, dropped, w.Code)
 		}
 	}
 }
@@ -236,7 +236,7 @@ func TestGroupOfHost(t *testing.T) {
 	echov4.Mount(e, e.Host("catalog.test"), generated.Routes(generated.API{}, nil))
 	ours, teams := version{}.send(e, "GET http://catalog.test/v1/config"), version{}.send(e, "GET http://www.test/v1/config")
 	if ours.Code != http.StatusOK || strings.TrimSpace(teams.Body.String()) != `{"message":"Not Found"}` {
-		t.Errorf("the catalog's host: %s; the other host: %s", icebergError(ours), icebergError(teams))
+		t.Errorf("the catalog's host returned %q and the other host %q, want 200 and Echo's own 404", icebergError(ours), icebergError(teams))
 	}
 }
 
@@ -244,7 +244,7 @@ func TestMiddlewareForUnknownOperation(t *testing.T) {
 	forEach(t, mounts, func(t *testing.T, v version) {
 		defer func() {
 			if problem := fmt.Sprint(recover()); !strings.Contains(problem, "operation dropTable") {
-				t.Errorf("the panic is %s", problem)
+				t.Errorf("setup panicked with %q, want it to name operation dropTable", problem)
 			}
 		}()
 		ofAnotherPackage := *generated.OperationDropTable

@@ -351,7 +351,7 @@ func compareEntryPoints[R http.Handler](t *testing.T, newRouter func(*visit) R, 
 				guard := newQuietGuard(t, situation.config)
 				got := v.send(t, entryPoints[name](newRouter(v), guard), situation.key)
 				if got != want {
-					t.Errorf("%s, %s, %s:\n%s\n\nwithout the library:\n%s", name, routeName, situationName, got, want)
+					t.Errorf("%s, %s, %s: got:\n%s\n\nwant, as without the library:\n%s", name, routeName, situationName, got, want)
 				}
 			}
 		}
@@ -383,10 +383,10 @@ func TestGuardedRoutesKeepPatternAndDefaultStatus(t *testing.T) {
 	mounted := send(entryPoints5["Mount"](echo5.New(), newQuietGuard(t, runtime.Config{})), "/api")
 
 	if status4 != http.StatusOK || status5 != http.StatusOK {
-		t.Errorf("the default status is %d on Echo 4 and %d on Echo 5", status4, status5)
+		t.Errorf("default status = %d on Echo 4 and %d on Echo 5, want 200 on both", status4, status5)
 	}
 	if protected.Pattern != pattern || mounted.Pattern != "/api"+pattern {
-		t.Errorf("the pattern is %q with Protect and %q with Mount", protected.Pattern, mounted.Pattern)
+		t.Errorf("Pattern = %q with Protect and %q with Mount, want %q and %q", protected.Pattern, mounted.Pattern, pattern, "/api"+pattern)
 	}
 }
 

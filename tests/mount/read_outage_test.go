@@ -42,7 +42,7 @@ func TestApplicationHandlesDatabaseOutage(t *testing.T) {
 			a := s.newTeam(outage, nil)
 			a.around = func(_ http.ResponseWriter, next func() error) error {
 				if err := next(); !errors.Is(err, outage) {
-					t.Errorf("the middleware got %v", err)
+					t.Errorf("the middleware received %v, want %v", err, outage)
 				}
 				return v.httpError(mapped, "mapped")
 			}

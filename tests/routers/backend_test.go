@@ -44,7 +44,7 @@ func (b *backend) routes() []plaincatalog.Route {
 // serve runs a route's handler. The test fails if a guard read reaches a mutation.
 func (b *backend) serve(route plaincatalog.Route, method, namespace, table string, body []byte) (int, plaincatalog.Object) {
 	if method != route.Method {
-		b.t.Errorf("a %s request has reached the handler of %s %s", method, route.Method, route.Path)
+		b.t.Errorf("a %s request reached the handler for %s %s", method, route.Method, route.Path)
 	}
 	request := plaincatalog.Request{Name: plaincatalog.Name{Namespace: namespace, Table: table}, Body: body}
 	if route.Method == http.MethodGet {

@@ -76,7 +76,7 @@ func (s *server) wantMutations(want int32) {
 func (s *server) wantLog(part string) {
 	s.t.Helper()
 	if log := s.log.String(); !strings.Contains(log, part) {
-		s.t.Errorf("the log lacks %q:\n%s", part, log)
+		s.t.Errorf("the log does not contain %q:\n%s", part, log)
 	}
 }
 
@@ -169,7 +169,7 @@ func (r response) wantTable() (storageKey string) {
 		Config   map[string]string
 	}
 	if err := json.Unmarshal([]byte(r.want(200, "metadata-location").body), &result); err != nil {
-		r.t.Fatalf("%v: %.300s", err, r.body)
+		r.t.Fatalf("decoding the table: %v; body: %.300s", err, r.body)
 	}
 	table := r.Table(r.name)
 	var current plaincatalog.Object

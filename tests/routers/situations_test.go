@@ -71,7 +71,7 @@ var situations = map[string]func(*server){
 		create := s.createRequest()
 		first, second := s.send(create).wantTable(), s.send(create).wantTable()
 		if second == "" || second == first || strings.Contains(s.storedBody(create), first) {
-			s.t.Errorf("the storage keys are %q and %q, and the record is %s", first, second, s.storedBody(create))
+			s.t.Errorf("got storage keys %q and %q, want a fresh key in the replay and none in the record: %s", first, second, s.storedBody(create))
 		}
 		s.wantMutations(1)
 	},
@@ -92,7 +92,7 @@ var situations = map[string]func(*server){
 		s.send(commit).wantTable()
 		s.wantMutations(3)
 		if size := len(s.storedBody(commit)); size > 1000 {
-			s.t.Errorf("the record has %d bytes", size)
+			s.t.Errorf("the record is %d bytes, want at most 1000", size)
 		}
 	},
 }

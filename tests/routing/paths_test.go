@@ -52,7 +52,7 @@ func TestSpellingsOfLiterals(t *testing.T) {
 				_, first := s.send("POST", path, key)
 				w, second := s.send("POST", path, key)
 				if first == "" || second != "" || w.Code != http.StatusNoContent {
-					t.Errorf("%s: %s for %s called [%s], then [%s] with status %d", name, path, template, first, second, w.Code)
+					t.Errorf("%s: POST %s for %s called [%s], then [%s] with status %d; want one call and a replayed 204", name, path, template, first, second, w.Code)
 				}
 			}
 		}
@@ -71,7 +71,7 @@ func TestEncodedRequestsKeepTheirFunction(t *testing.T) {
 	} {
 		s := setup{Router: test.router}.start(t, mustGenerate(t, "GET "+test.literal, "GET /{name}"))
 		if _, call := s.send("GET", test.path, ""); !strings.HasPrefix(call, "GET /{name}") {
-			t.Errorf("%+v: called [%s]", test, call)
+			t.Errorf("case %+v: GET called [%s], want GET /{name}", test, call)
 		}
 	}
 }
@@ -91,7 +91,7 @@ func TestPathWithoutLeadingSlash(t *testing.T) {
 				values = []string{"7"}
 			}
 			if problem := s.check("POST", "/"+strings.Replace(path, "{id}", "7", 1), []string{describeCall(a.operations[0], values)}); problem != "" {
-				t.Errorf("%+v: %s: %s", u, path, problem)
+				t.Errorf("setup %+v: POST %s: %s", u, path, problem)
 			}
 		}
 
@@ -113,7 +113,7 @@ func TestMiddlewareAgreesWithTheRouter(t *testing.T) {
 	} {
 		s := setup{Router: "http", Middleware: true, Authorize: true}.start(t, mustGenerate(t, "POST "+test.other, "POST "+test.want))
 		if problem := s.check("POST", test.path, []string{"POST " + test.want + " " + test.values}); problem != "" {
-			t.Errorf("%s: %s", test.path, problem)
+			t.Errorf("POST %s was routed incorrectly: %s", test.path, problem)
 		}
 	}
 }
@@ -152,7 +152,7 @@ func TestWarnings(t *testing.T) {
 			return !strings.Contains(warning, "may not reach") && !strings.Contains(warning, "may mis") && !strings.Contains(warning, "colon")
 		})
 		if test.want == "" && len(warnings) > 0 || test.want != "" && (len(warnings) != 1 || !strings.Contains(warnings[0], test.want)) {
-			t.Errorf("%+v: got %q", test, warnings)
+			t.Errorf("case %+v: warnings = %q, want %q", test, warnings, test.want)
 		}
 	}
 }
@@ -181,7 +181,7 @@ func TestReplayReadsTheRightOperation(t *testing.T) {
 			first, _ := s.send("POST", path, key)
 			retry, _ := s.send("POST", path, key)
 			if !strings.Contains(first.Body.String(), "receipt") || strings.Contains(retry.Body.String(), "receipt") {
-				t.Errorf("%s: got %s, then %s", path, first.Body, retry.Body)
+				t.Errorf("POST %s returned %s, then %s; want the receipt only in the first response", path, first.Body, retry.Body)
 			}
 		}
 	}

@@ -54,7 +54,7 @@ func TestSpecWithoutKeysAdvertisesNoLifetime(t *testing.T) {
 		"Middleware": runtime.Middleware(newGuard(t, runtime.Config{}), operations)(handler),
 	} {
 		if w, _ := (&server{Handler: h}).send("GET", "/v1/config", ""); w.Body.String() != config {
-			t.Errorf("%s: got %s", name, w.Body)
+			t.Errorf("%s: GET /v1/config returned %s, want %s", name, w.Body, config)
 		}
 	}
 }
@@ -77,6 +77,6 @@ func TestAuthorizeLoadsHandwrittenConfig(t *testing.T) {
 	})
 	s.Handler = runtime.Middleware(guard, a.operations)(mux)
 	if w, _ := s.send("DELETE", "/v1/namespaces/a.b", ""); !slices.Equal(levels, []string{"a", "b"}) {
-		t.Errorf("Authorize got %q, and the response is %d %s", levels, w.Code, w.Body)
+		t.Errorf("Authorize saw levels %q, want [a b]; response: %d %s", levels, w.Code, w.Body)
 	}
 }

@@ -151,7 +151,7 @@ func TestRandomPaths(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			defer func() {
 				if cause := recover(); cause != nil {
-					t.Errorf("%q: panic: %v", endpoints, cause)
+					t.Errorf("endpoints %q caused a panic: %v", endpoints, cause)
 				}
 			}()
 			matcher := newReference(a.operations)
@@ -170,7 +170,7 @@ func TestRandomPaths(t *testing.T) {
 					}
 					served++
 					if problem := s.check(c.op.Method, path, calls); problem != "" {
-						t.Fatalf("%q\n%+v: %s %s: %s", endpoints, u, c.op.Method, path, problem)
+						t.Fatalf("endpoints %q\nsetup %+v: %s %s: %s", endpoints, u, c.op.Method, path, problem)
 					}
 				}
 			}

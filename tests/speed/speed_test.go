@@ -109,7 +109,7 @@ func (op operation) measure(b *testing.B, server http.Handler) float64 {
 	spent := cpuMicroseconds(b) - start
 	got, _ := jsoncodec.AppendCanonical(nil, w.Bytes())
 	if want, _ := jsoncodec.AppendCanonical(nil, []byte(op.response)); w.status != http.StatusOK || !bytes.Equal(got, want) {
-		b.Fatalf("%T: %d %s", server, w.status, w.Bytes())
+		b.Fatalf("%T returned %d %s, want 200 %s", server, w.status, w.Bytes(), op.response)
 	}
 	return spent / float64(op.requestsPerTurn)
 }

@@ -65,12 +65,12 @@ func checkLocations(t *testing.T, url string) {
 			`{"name": "view", "metadata-location": %q}`:                                                               "/register-view",
 		} {
 			if got := send(t, http.MethodPost, url+path, "", fmt.Sprintf(body, location)); got.status != 400 || !strings.Contains(got.body, "must be below") {
-				t.Errorf("%s with %s: %+v", body, location, got)
+				t.Errorf("POST %s with location %s returned %+v, want a 400 about the location", body, location, got)
 			}
 		}
 	}
 	if written, _ := os.ReadDir(outside); len(written) > 0 {
-		t.Errorf("the server wrote %v", written)
+		t.Errorf("the server wrote %v outside the warehouse, want nothing", written)
 	}
 }
 
@@ -88,6 +88,6 @@ func checkNamespaceLocation(t *testing.T, url, data string) {
 	}
 	staged := `{"name": "staged", "stage-create": true, "location": "file://` + data + `/staged-1", ` + oneColumn + `}`
 	if got := send(t, http.MethodPost, url+"/team/tables", "", staged); got.status != http.StatusOK {
-		t.Errorf("the staged table got %+v", got)
+		t.Errorf("staged create returned %+v, want 200", got)
 	}
 }

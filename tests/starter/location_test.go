@@ -48,7 +48,7 @@ func TestStarterFollowsNamespaceLocation(t *testing.T) {
 	} {
 		got := send(t, http.MethodPost, url+step.path, "", expand(step.body))
 		if got.status != step.status || !strings.Contains(got.body, expand(step.want)) {
-			t.Errorf("%+v: got %+v", step, got)
+			t.Errorf("POST %s returned %+v, want %d containing %q", url+step.path, got, step.status, step.want)
 		}
 	}
 }

@@ -28,11 +28,11 @@ func checkUnknownMembers(t *testing.T, url string) {
 			{"action": "add-encryption-key", "encryption-key": {"key-id": "k", "encrypted-key-metadata": "AAAA", X}}]}`},
 	} {
 		if got := send(t, http.MethodPost, url+step[0], "", strings.ReplaceAll(step[1], "X", unknown)); got.status != 200 {
-			t.Fatalf("%+v", got)
+			t.Fatalf("POST %s returned %+v, want 200", url+step[0], got)
 		}
 	}
 	if got := send(t, http.MethodGet, url+"/newer", "", ""); strings.Count(got.body, unknown) != 5 {
-		t.Errorf("want 5 unknown members: %+v", got)
+		t.Errorf("loadTable returned %+v, want 5 unknown fields", got)
 	}
 }
 
@@ -50,7 +50,7 @@ func checkLargeTable(t *testing.T, url, dir string) {
 		{"snapshot-id": 1, "sequence-number": 5001, "timestamp-ms": 1, "manifest-list": "new.avro", "summary": {"operation": "append"}}}]}`
 	for _, replayed := range []string{"", "true"} {
 		if got := send(t, http.MethodPost, url+"/tables/large", key, commit); got.replayed != replayed || !strings.Contains(got.body, "new.avro") {
-			t.Fatalf("%d, replayed %q: %.300s", got.status, got.replayed, got.body)
+			t.Fatalf("commit returned %d with replayed = %q, want %q and new.avro in the body: %.300s", got.status, got.replayed, replayed, got.body)
 		}
 	}
 	db, err := sqlstore.OpenDB(t.Context(), "sqlite:"+filepath.Join(dir, "catalog.db"), sqlstore.Options{})
@@ -60,7 +60,7 @@ func checkLargeTable(t *testing.T, url, dir string) {
 	defer db.Close()
 	var rows []map[string]any
 	if err := db.NewRaw("SELECT * FROM iceberg_idempotency_key_meta").Scan(t.Context(), &rows); err != nil || len(rows) == 0 {
-		t.Fatalf("%d records, %v", len(rows), err)
+		t.Fatalf("found %d idempotency records (error: %v), want at least one", len(rows), err)
 	}
 	largest := 0
 	for _, row := range rows {

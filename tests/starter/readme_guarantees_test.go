@@ -52,7 +52,7 @@ func checkGuarantees(t *testing.T, deploy func(*deployment)) {
 				deploy(d)
 				check(d)
 				if len(d.faults) > 0 || d.failsEarly.Load() {
-					t.Error("the fault has not fired")
+					t.Error("the injected fault never fired")
 				}
 				table, want := send(t, http.MethodGet, d.tables[1], "", "").body, 1+d.laterCommits
 				if strings.Count(table, `"manifest-list"`) != want || !strings.Contains(table, `"1.avro"`) || strings.Count(table, `"metadata-file"`) != want {
@@ -127,7 +127,7 @@ func retryAfterConflict(d *deployment) {
 func retryAfterFailure(d *deployment) {
 	d.faults <- func() bool { return false }
 	if got := send(d.t, http.MethodPost, d.tables[0], d.key, firstAppend); !got.has(http.StatusOK) && !got.has(http.StatusInternalServerError) {
-		d.t.Errorf("the failed attempt got %+v", got)
+		d.t.Errorf("failed attempt returned %+v, want 200 or 500", got)
 	}
 	d.commit(1, d.key, firstAppend, http.StatusOK)
 }
@@ -140,7 +140,7 @@ func retryAfterCrash(d *deployment) {
 	finish()
 	// A dead node's reservation lasts for a while, but may already have expired.
 	if got := send(d.t, http.MethodPost, d.tables[1], d.key, firstAppend); got.status != http.StatusServiceUnavailable && got.status != http.StatusOK {
-		d.t.Errorf("the early retry got %+v", got)
+		d.t.Errorf("early retry returned %+v, want 503 or 200", got)
 	}
 	// Age the record instead of waiting 30 seconds.
 	execSQL(d.t, d.records, "UPDATE iceberg_idempotency_key_meta SET created_at = created_at - 30000, lease_expires_at = lease_expires_at - 30000")
@@ -225,7 +225,7 @@ func (d *deployment) startNodes(basePath string, command func() *exec.Cmd) {
 	}
 	create(d.t, url, "")
 	if got := send(d.t, http.MethodPost, url+"/team/tables", "", `{"name": "orders", `+oneColumn+`}`); got.status != http.StatusOK {
-		d.t.Fatalf("createTable got %+v", got)
+		d.t.Fatalf("createTable returned %+v, want 200", got)
 	}
 }
 
@@ -250,7 +250,7 @@ func (d *deployment) failWithoutEffect(body string) {
 		want = "CommitStateUnknownException"
 	}
 	if got := send(d.t, http.MethodPost, d.tables[0], d.key, body); got.status != http.StatusInternalServerError || got.errorType() != want {
-		d.t.Fatalf("the failed attempt got %+v", got)
+		d.t.Fatalf("failed attempt returned %+v, want 500 %s", got, want)
 	}
 }
 
@@ -271,7 +271,7 @@ func (d *deployment) pauseAppend() (finish func() response) {
 	select {
 	case <-paused:
 	case got := <-result:
-		d.t.Fatalf("the append has not paused: %+v", got)
+		d.t.Fatalf("the append returned %+v, want it to pause", got)
 	}
 	return func() response {
 		resume()
@@ -304,13 +304,13 @@ func (d *deployment) wantUnknownWithExpiredToken(statuses ...int) {
 func (d *deployment) wantReplay(first, retry response) {
 	d.t.Helper()
 	if first.replayed != "" || retry != (response{first.status, "true", first.body}) {
-		d.t.Errorf("the first request got %+v, and the retry %+v", first, retry)
+		d.t.Errorf("first request returned %+v and the retry %+v, want a replay of the first response", first, retry)
 	}
 }
 
 func (d *deployment) wantOneRun() {
 	d.t.Helper()
 	if runs := d.runs.Load(); runs != 1 {
-		d.t.Errorf("the function has run %d times", runs)
+		d.t.Errorf("the function ran %d times, want 1", runs)
 	}
 }

@@ -63,7 +63,7 @@ func checkStarter(t *testing.T, dir, url, data string) {
 	forbidden := slices.Concat(imports.Iceberg, imports.Clouds, imports.Generators)
 	for _, dependency := range imports.All(t, dir, "./...") {
 		if slices.ContainsFunc(forbidden, func(name string) bool { return imports.Includes(name, dependency) }) {
-			t.Errorf("the server of a team must not depend on %s", dependency)
+			t.Errorf("the starter server must not depend on %s", dependency)
 		}
 	}
 	checkConfig(t, url)
@@ -99,24 +99,24 @@ func checkRetries(t *testing.T, url string) {
 	key := uuid.Must(uuid.NewV7()).String()
 	first := create(t, url+"/v1/namespaces", key)
 	if first.status != http.StatusOK || first.replayed != "" {
-		t.Fatalf("the first request got %+v", first)
+		t.Fatalf("first request returned %+v, want 200 without a replay", first)
 	}
 	retry := create(t, url+"/v1/namespaces", key)
 	if retry.status != http.StatusOK || retry.replayed != "true" || retry.body != first.body {
-		t.Fatalf("the retry got %+v, the first request %+v", retry, first)
+		t.Fatalf("retry returned %+v, want a replay of %+v", retry, first)
 	}
 	if other := create(t, url+"/v1/namespaces", uuid.Must(uuid.NewV7()).String()); other.status != http.StatusConflict {
-		t.Fatalf("another key got %+v", other)
+		t.Fatalf("the same request with another key returned %+v, want 409", other)
 	}
 	if got := send(t, http.MethodGet, url+"/v1/namespaces", "", ""); got.status != http.StatusOK || !strings.Contains(got.body, `["team"]`) {
-		t.Fatalf("listing namespaces got %+v", got)
+		t.Fatalf("listNamespaces returned %+v, want 200 with the new namespace", got)
 	}
 	unimplemented := send(t, http.MethodGet, url+"/v1/namespaces/team/functions", "", "")
 	var problem struct {
 		Error struct{ Code int }
 	}
 	if err := json.Unmarshal([]byte(unimplemented.body), &problem); err != nil || unimplemented.status != http.StatusNotImplemented || problem.Error.Code != unimplemented.status {
-		t.Fatalf("an operation without implementation got %+v (%v)", unimplemented, err)
+		t.Fatalf("an unimplemented operation returned %+v (decode error: %v), want a 501 error response", unimplemented, err)
 	}
 }
 
@@ -132,7 +132,7 @@ func checkInvalidRequests(t *testing.T, url string) {
 			{"id":1,"name":"b","required":true,"type":"int"}]}}`: "/v1/namespaces/team/tables",
 	} {
 		if got := send(t, http.MethodPost, url+path, uuid.Must(uuid.NewV7()).String(), body); got.status != http.StatusBadRequest {
-			t.Errorf("%s got %+v", body, got)
+			t.Errorf("POST %s returned %+v, want 400", body, got)
 		}
 	}
 }
@@ -165,7 +165,7 @@ func checkClient(t *testing.T, url string) {
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK || response.Header.Get("Idempotency-Replayed") != "true" || mutations.Load() != 2 {
-		t.Errorf("after %d attempts: %s, %v", mutations.Load(), response.Status, response.Header)
+		t.Errorf("after %d attempts the client got %s %v, want a replayed 200 after 2", mutations.Load(), response.Status, response.Header)
 	}
 }
 
@@ -179,13 +179,13 @@ func checkConfig(t *testing.T, url string) {
 		Defaults, Overrides map[string]string
 	}
 	if err := json.Unmarshal([]byte(a.body), &config); err != nil || a.status != http.StatusOK {
-		t.Fatalf("the configuration is %+v (%v)", a, err)
+		t.Fatalf("getConfig returned %+v (decode error: %v), want 200 with JSON", a, err)
 	}
 	if config.Lifetime != "PT30M" || !slices.Contains(config.Endpoints, generated.FindOperation("createNamespace").Endpoint()) {
-		t.Errorf("the configuration lacks the lifetime or an endpoint: %+v", a)
+		t.Errorf("getConfig returned %+v, want lifetime PT30M and the createNamespace endpoint", a)
 	}
 	if config.Defaults == nil || config.Overrides == nil { // the example leaves them nil
-		t.Errorf("required maps are null: %+v", a)
+		t.Errorf("getConfig returned %+v, want non-null defaults and overrides", a)
 	}
 }
 

@@ -40,7 +40,7 @@ func BenchmarkStatement(b *testing.B) {
 						return guarded.measure(func() error { return step.run(ctx, s.guarded(ctx)) })
 					})
 					if err != nil || status != http.StatusNoContent {
-						b.Fatalf("error %v, status %d", err, status)
+						b.Fatalf("got error %v and status %d, want 204", err, status)
 					}
 				}
 				b.ReportMetric(guarded.median(), "ns/op")

@@ -57,7 +57,7 @@ func TestRollbackKeepsFile(t *testing.T) {
 		}
 		handler := guard.Handler(op, op.Path, func(_ http.ResponseWriter, r *http.Request) error {
 			if err := errors.Join(files.Write(r.Context(), &table.File), statements(r.Context())); err != nil {
-				t.Errorf("%s: %v", name, err)
+				t.Errorf("%s: writing the file and running the statements: %v", name, err)
 			}
 			return errors.New("a later step has failed")
 		})

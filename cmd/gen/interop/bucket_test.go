@@ -108,7 +108,7 @@ func (p *bucketProject) checkFaults(t *testing.T) {
 	wantCalls := func(want string) {
 		t.Helper()
 		if got := strings.Join(store.TakeMethods(), " "); got != want {
-			t.Errorf("the store has got %q, want %q", got, want)
+			t.Errorf("the object store received %q, want %q", got, want)
 		}
 	}
 	const commit = `{"requirements": [], "updates": [{"action": "set-properties", "updates": {"n": "%d"}}]}`
@@ -180,6 +180,6 @@ func (p *bucketProject) checkApp(t *testing.T) {
 	r.Run(`token=$(APP_SECRET=test ./app -token-for ana)
 		conform --strict --pause 1s --token "$token" ` + url + "/api\n")
 	if list := callS3(t, "GET", p.minio+"/app?max-keys=1"); !strings.Contains(list, ".metadata.json</Key>") {
-		t.Errorf("the application has not used the bucket: %s", list)
+		t.Errorf("the bucket contains no metadata file from the application: %s", list)
 	}
 }

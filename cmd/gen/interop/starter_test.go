@@ -55,6 +55,6 @@ func runShell(t *testing.T, dir, commands string, args ...string) {
 	cmd := interop.Command(t.Context(), dir, "sh", append([]string{"-ec", commands, "sh"}, args...)...)
 	cmd.Env = append(cmd.Environ(), "GOWORK=off")
 	if text, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("%s: %v\n%s", commands, err, text)
+		t.Fatalf("running %q: %v\n%s", commands, err, text)
 	}
 }

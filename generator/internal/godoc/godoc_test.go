@@ -64,7 +64,7 @@ func TestComments(t *testing.T) {
 	t.Parallel()
 	for name, c := range cases {
 		if diff := cmp.Diff(before+c.want+after, render(t, c.text)); diff != "" {
-			t.Errorf("%s (-want +got)\n%s", name, diff)
+			t.Errorf("%s: rendered comment mismatch (-want +got):\n%s", name, diff)
 		}
 	}
 }
@@ -77,7 +77,7 @@ func FuzzComments(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		if file := render(t, text); directive.MatchString(file) {
-			t.Errorf("the comment has a directive:\n%s", file)
+			t.Errorf("rendered comment contains a Go directive, want none:\n%s", file)
 		}
 	})
 }

@@ -28,7 +28,7 @@ func TestFailureKeepsFilesOfOthers(t *testing.T) {
 		// Remove fails if the file is missing, or if one of its folders still has a file of the command.
 		for path := foreign; path != root; path = filepath.Dir(path) {
 			if err := os.Remove(path); err != nil {
-				t.Errorf("%s: %v", name, err)
+				t.Errorf("%s: removing what the rollback should have kept: %v", name, err)
 			}
 		}
 	}
@@ -43,6 +43,6 @@ func TestFailedRestoreKeepsBackup(t *testing.T) {
 		return errors.Join(err, writeFile(root+"/.vendor.gen-backup/next/obstacle", nil), errors.New("a later step has failed"))
 	})
 	if !exists(root + "/.vendor.gen-backup/earlier/patched.go") {
-		t.Errorf("the earlier folder is lost: %v", err)
+		t.Errorf("the backup of the original directory was deleted; error: %v", err)
 	}
 }

@@ -107,7 +107,7 @@ func TestOtherSpecIsCopiedOnlyFromOutsideTheModule(t *testing.T) {
 		}
 		_, isCopied := p.files[filepath.Join(dir, test.want)]
 		if got := settingsOf(p); got != "spec: "+test.want+"\n"+commonSettings || isCopied != test.isCopied {
-			t.Errorf("%+v: copied: %v, settings:\n%s", test, isCopied, got)
+			t.Errorf("case %+v: Plan copied the spec = %v, want %v; settings:\n%s", test, isCopied, test.isCopied, got)
 		}
 	}
 }
@@ -137,7 +137,7 @@ func TestServerIsNotWrittenForAConfiguredOtherAPI(t *testing.T) {
 		}
 		_, err := Plan(t.Context(), options)
 		if (err != nil) != test.isRejected || err != nil && !strings.Contains(err.Error(), "add --generate") {
-			t.Errorf("%s: got %v", name, err)
+			t.Errorf("%s: Plan error = %v, want a suggestion to add --generate = %t", name, err, test.isRejected)
 		}
 	}
 }

@@ -188,7 +188,7 @@ func TestFailureRestoresFiles(t *testing.T) {
 	err = p.Write(t.Context(), func() error { return failure })
 	entries, _ := os.ReadDir(dir)
 	if text, _ := os.ReadFile(filepath.Join(dir, "go.mod")); !errors.Is(err, failure) || len(entries) != 1 || string(text) != goMod {
-		t.Errorf("%v, files %v, go.mod:\n%s", err, entries, text)
+		t.Errorf("error = %v, files = %v; want the injected failure and only the original go.mod, got:\n%s", err, entries, text)
 	}
 }
 
