@@ -73,7 +73,7 @@ func TestAliasCycleAdviceFitsOpenAPI30(t *testing.T) {
 }
 
 // Go accepts the same cycle if it reaches the struct before the alias.
-func TestHarmlessAliasCycleKeepsItsTypes(t *testing.T) {
+func TestValidAliasCycleKeepsItsTypes(t *testing.T) {
 	t.Parallel()
 	spec := specWith("A: {properties: {children: {anyOf: [{@L}, {type: 'null'}]}}}", "L: {type: array, items: {@A}}")
 	expectCode(t, spec, defaultConfig(), "type L = []A|Children nullable.Nullable[L]")

@@ -125,7 +125,7 @@ func TestNamesWithoutFieldsDoNotCollide(t *testing.T) {
 
 // Settings and stored request hashes contain the operation ID, so an x-go-name is never used as
 // one.
-func TestGoNameIsNoOperationID(t *testing.T) {
+func TestGoNameIsNotUsedAsOperationID(t *testing.T) {
 	t.Parallel()
 	const first = "{get: {operationId: addNote, x-go-name: Annotate}, put: {operationId: add_note}}"
 	const second = "{get: {operationId: addNote}, put: {operationId: add_note, x-go-name: Annotate}}"
@@ -151,7 +151,7 @@ func TestGoNameIsNoOperationID(t *testing.T) {
 	}
 }
 
-func TestTakenGoNameOfOperation(t *testing.T) {
+func TestOperationGoNameCollision(t *testing.T) {
 	t.Parallel()
 	const item = "{get: {operationId: read, x-go-name: Write}, put: {operationId: write}}"
 	spec := strings.Replace(specWith("A: {type: string}"), "{get: {operationId: ping}}", item, 1) + "\n" + moreGoNames

@@ -8,7 +8,7 @@ import (
 	"github.com/onceberg/onceberg/generator"
 )
 
-func TestSpellingsOfSettings(t *testing.T) {
+func TestReadConfigValueSpellings(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{
 		`{models: "2", validate: "true", go-names: 'False'}`,

@@ -31,9 +31,9 @@ components:
 	return []byte(spec.String())
 }
 
-// TestHeavyEarlierNamesHaveALimit checks that a spec with a billion copies still generates, with a
+// TestHeavyLegacyNamesAreBounded checks that a spec with a billion copies still generates, with a
 // warning, and that a spec for which release 0.6 generated every Go type keeps all its names.
-func TestHeavyEarlierNamesHaveALimit(t *testing.T) {
+func TestHeavyLegacyNamesAreBounded(t *testing.T) {
 	t.Parallel()
 	for length, wantsNestedNames := range map[int]bool{3: true, 11: true, 30: false} {
 		c := generator.DefaultConfig()

@@ -2,7 +2,7 @@ package generator_test
 
 import "testing"
 
-func TestVariantThatNoNumberSelects(t *testing.T) {
+func TestUnreachableVariantWithNumericDiscriminator(t *testing.T) {
 	t.Parallel()
 	spec := specWith("A: {oneOf: [{@B}, {@C}], discriminator: {propertyName: v}}",
 		"B: {properties: {v: {const: 1}}}", "C: {properties: {v: {type: integer}}}")

@@ -114,7 +114,7 @@ func TestErrorsInOtherFiles(t *testing.T) {
 		`a.yaml:4:11: $ref "#/none" refers to a missing`, "broken.yaml:2: invalid YAML", "is not a regular file", `a.yaml:7:11: "text" is not a valid type`)
 }
 
-func TestStoredFieldsKeepAResponseThatIsNoJSON(t *testing.T) {
+func TestStoredFieldsAllowStoringNonJSONResponse(t *testing.T) {
 	t.Parallel()
 	const spec = `openapi: 3.1.0
 paths: {/a: {post: {operationId: send, responses: {200: {description: d, content: {application/xml: {schema: {properties: {token: {}}}}}}}}}}`

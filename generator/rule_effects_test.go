@@ -8,7 +8,7 @@ import (
 )
 
 // This test's spec declares no 500 response, which is what marks the commits in Iceberg's own spec.
-func TestFieldsThatFollowFromTheRule(t *testing.T) {
+func TestFieldsDerivedFromRule(t *testing.T) {
 	t.Parallel()
 	a, err := generator.Analyze(catalogSpec(), catalogConfig(t, "stored-fields: [metadata]"))
 	if err != nil {

@@ -28,7 +28,7 @@ func TestCorpusDocumentIsImportedFromUpstream(t *testing.T) {
 }
 
 // A summary must not have five consecutive words in common with upstream's spec.
-func TestCorpusSummariesAreOurOwnWords(t *testing.T) {
+func TestCorpusSummariesDoNotCopyUpstream(t *testing.T) {
 	t.Parallel()
 	ours := decode[summaries](t, spec.Summaries())
 	for _, name := range upstream.Files {

@@ -68,8 +68,8 @@ func TestDemoFails(t *testing.T) {
 	}
 }
 
-// TestDemonstrateRetriesFindsFaults checks that the demo fails against misbehaving servers.
-func TestDemonstrateRetriesFindsFaults(t *testing.T) {
+// TestDemonstrateRetriesDetectsFaultyServers checks that the demo fails against misbehaving servers.
+func TestDemonstrateRetriesDetectsFaultyServers(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		fault        string

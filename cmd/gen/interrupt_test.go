@@ -58,7 +58,7 @@ func TestSignalDuringWrite(t *testing.T) {
 	}
 }
 
-func TestFilesOfAKilledRun(t *testing.T) {
+func TestLeftoversFromKilledRun(t *testing.T) {
 	t.Parallel()
 	out := filepath.Join(t.TempDir(), "out")
 	args := []string{"--spec", payments, "--out", out}

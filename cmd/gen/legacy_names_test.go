@@ -30,9 +30,9 @@ components:
     Person: {type: object, properties: {name: {type: string}}}
 `
 
-// TestHeavyEarlierNamesOfTheTeam checks that gen omits a name from release 0.6 if and only if the
-// application declares that name in the package.
-func TestHeavyEarlierNamesOfTheTeam(t *testing.T) {
+// TestHeavyLegacyNamesYieldToUserDeclarations checks that gen omits a name from release 0.6 if and
+// only if the application declares that name in the package.
+func TestHeavyLegacyNamesYieldToUserDeclarations(t *testing.T) {
 	t.Parallel()
 	const (
 		constant = "const GetTaskResponseStateOpen = "
@@ -87,9 +87,9 @@ func TestHeavyEarlierNamesOfTheTeam(t *testing.T) {
 	}
 }
 
-// TestDiffCountsEarlierNames checks that gen diff lists the names from release 0.6 only in its JSON
-// output.
-func TestDiffCountsEarlierNames(t *testing.T) {
+// TestDiffListsLegacyNamesOnlyInJSON checks that gen diff lists the names from release 0.6 only in
+// its JSON output.
+func TestDiffListsLegacyNamesOnlyInJSON(t *testing.T) {
 	t.Parallel()
 	old := filepath.Join(t.TempDir(), "old.yaml")
 	if err := os.WriteFile(old, []byte(describedTask), 0o600); err != nil {

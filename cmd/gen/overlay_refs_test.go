@@ -130,7 +130,7 @@ func TestOverlaysBehindReferences(t *testing.T) {
 }
 
 // OpenAPI says that such a field has no effect.
-func TestFieldBesideReferenceGetsWarning(t *testing.T) {
+func TestRefSiblingFieldWarning(t *testing.T) {
 	t.Parallel()
 	dir, config := newShop(t)
 	writeFile(t, filepath.Join(dir, "shop.yaml"), strings.Replace(splitSpec, "responses/Alias'", "responses/Alias', description: d, headers: {}", 1))
@@ -215,7 +215,7 @@ func TestOverlaysOnSharedTargets(t *testing.T) {
 	}
 }
 
-func TestExtensionBesideReferenceKeepsTheNames(t *testing.T) {
+func TestRefSiblingExtensionKeepsNames(t *testing.T) {
 	t.Parallel()
 	typesWith := func(actions ...string) []string {
 		_, config := sharedShop(t, actions...)

@@ -8,7 +8,7 @@ import (
 )
 
 // This test changes the working directory, so it can't run in parallel.
-func TestCommandsNameTheSettingsAbove(t *testing.T) {
+func TestCommandsNameConfigInParentDirectory(t *testing.T) {
 	root := t.TempDir()
 	for name, text := range map[string]string{
 		"onceberg.yaml":          "spec: outside.yaml\n",

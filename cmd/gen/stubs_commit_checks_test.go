@@ -4,7 +4,7 @@ import "testing"
 
 // Package metadata sees only tables, so the stubs must name the checks that it can't make. Without
 // them, a staged creation gets 500 or an endless 503, and a change without an identifier panics.
-func TestCommitStubsNameTheHandlersOwnChecks(t *testing.T) {
+func TestCommitStubsListRequiredChecks(t *testing.T) {
 	t.Parallel()
 	p := newStubsProject(t, newStubsModule(t), "--spec", icebergSpec, "--only", "updateTable,commitTransaction")
 	p.stubs("server", "updateTable", "commitTransaction")

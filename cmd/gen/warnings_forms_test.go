@@ -138,13 +138,13 @@ func TestPrintedOverlayForOtherForms(t *testing.T) {
 	}
 }
 
-func TestFormOutOfAnOverlaysReach(t *testing.T) {
+func TestFormWarningWhenOverlayCannotApply(t *testing.T) {
 	t.Parallel()
 	_, r := generateFrom(t, map[string]string{"api.yaml": refundsSpec("{$ref: body.yaml}"), "body.yaml": bodyOf(charsetForm, refundForm)})
 	expectWarning(t, r, "declare it only as "+formType+" in ", "body.yaml")
 }
 
-func TestFormsThatLoseNothingGetNoWarning(t *testing.T) {
+func TestNoWarningForLosslessForms(t *testing.T) {
 	t.Parallel()
 	expectWarning(t, reportOn(refundsSpec(bodyOf(charsetForm, "{}"))), "", "")
 	expectWarning(t, reportOn(refundsSpec(bodyOf(charsetForm, "{schema: {type: string}}"))), "", "")

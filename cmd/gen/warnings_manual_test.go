@@ -19,7 +19,7 @@ func manualBlocks(t *testing.T, page, heading string) (blocks []string) {
 	return blocks
 }
 
-func TestManualsOverlayDecodesAForm(t *testing.T) {
+func TestDocumentedOverlayDecodesForm(t *testing.T) {
 	t.Parallel()
 	want, _ := generateFrom(t, map[string]string{"api.yaml": refundsSpec(bodyOf(formType, refundForm))})
 	code, r := generateFrom(t, map[string]string{
@@ -32,7 +32,7 @@ func TestManualsOverlayDecodesAForm(t *testing.T) {
 	}
 }
 
-func TestManualsOverlayTurnsOffAllowReserved(t *testing.T) {
+func TestDocumentedOverlayDisablesAllowReserved(t *testing.T) {
 	t.Parallel()
 	const spec = `openapi: 3.0.3
 paths:
@@ -56,7 +56,7 @@ components:
 	}
 }
 
-func TestManualsInlineTreeKeepsItsTypes(t *testing.T) {
+func TestDocumentedInlineTreeKeepsItsTypes(t *testing.T) {
 	t.Parallel()
 	const head = `openapi: 3.1.0
 paths:

@@ -38,7 +38,7 @@ func TestOmittedNumbersAndBooleansWarning(t *testing.T) {
 	}
 }
 
-func TestLikelySecretsGetNoAdviceToStoreThem(t *testing.T) {
+func TestWarningsDoNotSuggestStoringLikelySecrets(t *testing.T) {
 	t.Parallel()
 	for _, schema := range []string{
 		"{properties: {token: {type: string}}}",

@@ -65,7 +65,7 @@ func TestHeavyShippedSettingsFollowTheSpec(t *testing.T) {
 	}
 }
 
-func TestIcebergsKeylessMutations(t *testing.T) {
+func TestKeylessIcebergMutations(t *testing.T) {
 	t.Parallel()
 	r := gen("", "--spec", icebergSpec, "--out", t.TempDir(), "--router=none")
 	expectWarning(t, r, "warning: createView accepts no", "list it under --also")
@@ -144,7 +144,7 @@ func TestOneCauseIsPrintedOnce(t *testing.T) {
 	}
 }
 
-func TestKeywordsThatRestrictNothing(t *testing.T) {
+func TestNonRestrictingKeywords(t *testing.T) {
 	t.Parallel()
 	for keyword, want := range map[string]string{
 		"propertyNames: {type: string}":                    "",

@@ -12,10 +12,10 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/upstream"
 )
 
-// TestCorpusMaintainersYear starts with Iceberg 1.11.0, adds an endpoint in an overlay, and updates
-// the spec twice. The maintainer runs only go generate and gen stubs. After each step, the code in
-// testdata/year retries every keyed operation.
-func TestCorpusMaintainersYear(t *testing.T) {
+// TestCorpusSuccessiveSpecUpdates starts with Iceberg 1.11.0, adds an endpoint in an overlay, and
+// updates the spec twice. The maintainer runs only go generate and gen stubs. After each step, the
+// code in testdata/year retries every keyed operation.
+func TestCorpusSuccessiveSpecUpdates(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	r := gen("", "init", "--generate", "--dir", dir, "--spec", upstream.Path(t, "iceberg-1.11.0.yaml"))

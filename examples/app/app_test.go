@@ -86,7 +86,7 @@ func TestOwnRoutesAreUnchanged(t *testing.T) {
 
 func describe(w *httptest.ResponseRecorder) string { return fmt.Sprint(w.Code, w.Header(), w.Body) }
 
-func TestCatalogIsBehindTheToken(t *testing.T) {
+func TestCatalogRequiresToken(t *testing.T) {
 	t.Parallel()
 	e, db := newTestApp(t, true)
 	const refusal = `{"error":{"message":"invalid or expired jwt","type":"NotAuthorizedException","code":401}}`
@@ -124,7 +124,7 @@ func TestRollbackKeepsTheFile(t *testing.T) {
 	}
 }
 
-func TestNameWithNULIsAnotherName(t *testing.T) {
+func TestNameWithNULIsDistinct(t *testing.T) {
 	t.Parallel()
 	e, _ := newTestApp(t, true)
 	send(e, `POST /api/v1/namespaces {"namespace":["sales"]}`, tokenOf(t, "ana"))

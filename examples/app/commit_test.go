@@ -163,7 +163,7 @@ func TestDuplicateCreationAcrossModes(t *testing.T) {
 	}
 }
 
-func TestCommitThatLosesEveryRound(t *testing.T) {
+func TestCommitGivesUpAfterRepeatedConflicts(t *testing.T) {
 	t.Parallel()
 	_, n := newNodes(t)
 	fill := n.prepare(t)

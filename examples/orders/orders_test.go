@@ -127,7 +127,7 @@ func TestOrders(t *testing.T) {
 }
 
 // Protect runs before the authentication, which alone knows the customer and whether a token is still valid.
-func TestProtectKeepsCustomersApart(t *testing.T) {
+func TestProtectIsolatesCustomers(t *testing.T) {
 	t.Parallel()
 	for name, build := range map[string]func(*runtime.Guard, customers) http.Handler{
 		"generated handlers": func(g *runtime.Guard, known customers) http.Handler {
@@ -153,7 +153,7 @@ func TestProtectKeepsCustomersApart(t *testing.T) {
 	}
 }
 
-func TestProtectAloneIsRefused(t *testing.T) {
+func TestProtectPanicsIfCallersWouldShareKeys(t *testing.T) {
 	t.Parallel()
 	guard, _ := start(t)
 	defer func() {

@@ -74,7 +74,7 @@ func TestWrite(t *testing.T) {
 	expectFiles(t, dir, others)
 }
 
-func TestWriteRefuses(t *testing.T) {
+func TestWriteRejectsConflictingFiles(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
 		files     map[string]string

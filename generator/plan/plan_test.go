@@ -216,7 +216,7 @@ func TestHeaders(t *testing.T) {
 	}
 }
 
-func TestBuildRefuses(t *testing.T) {
+func TestBuildErrors(t *testing.T) {
 	t.Parallel()
 	const ok = "responses: {'200': {description: d}}"
 	for _, c := range []struct {

@@ -143,7 +143,7 @@ func TestApply(t *testing.T) {
 	}
 }
 
-func TestUnionOfSubtypesGetsTheirDiscriminator(t *testing.T) {
+func TestUnionInheritsSubtypeDiscriminator(t *testing.T) {
 	t.Parallel()
 	d := parse(t, withSchemas("3.1.0", "A: {anyOf: [{$ref: '#/components/schemas/B'}]}", "B: {allOf: [{$ref: '#/components/schemas/C'}], properties: {b: {type: string}}}",
 		"C: {type: object, discriminator: {propertyName: t, mapping: {b: B}}, properties: {t: {type: string}}}"))

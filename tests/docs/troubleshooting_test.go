@@ -16,9 +16,9 @@ import (
 
 const troubleshootingPage = "docs/troubleshooting.md"
 
-// TestCheckOfSharedKeys runs the check from docs/tasks/roll-out.md against two nodes that share a
-// database and one that doesn't.
-func TestCheckOfSharedKeys(t *testing.T) {
+// TestDocumentedSharedStoreCheck runs the check from docs/tasks/roll-out.md against two nodes that
+// share a database and one that doesn't.
+func TestDocumentedSharedStoreCheck(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	for i, database := range []string{"shared.db", "shared.db", "own.db"} {

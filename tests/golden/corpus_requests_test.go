@@ -33,11 +33,11 @@ type reception struct {
 	Variants map[string][2]string // union and chosen variant, by position in the input
 }
 
-// TestCorpusDiffNamesRefusedRequests sends the same random requests to the handlers of two related
-// specs. If the old handlers accept a request, either the new ones pass it to the same functions,
-// or gen diff names the field or union responsible. It compares consecutive releases, and each
-// proposal or copy with the newest release, in both directions.
-func TestCorpusDiffNamesRefusedRequests(t *testing.T) {
+// TestCorpusDiffExplainsRejectedRequests sends the same random requests to the handlers of two
+// related specs. If the old handlers accept a request, either the new ones pass it to the same
+// functions, or gen diff names the field or union responsible. It compares consecutive releases,
+// and each proposal or copy with the newest release, in both directions.
+func TestCorpusDiffExplainsRejectedRequests(t *testing.T) {
 	t.Parallel()
 	names := slices.Concat(upstream.Files, upstream.Find(t, "corpus/prs"),
 		[]string{"corpus/family/lakekeeper-rest-catalog.yaml", "corpus/family/duckdb-vendored.yaml"})

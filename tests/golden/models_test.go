@@ -17,12 +17,12 @@ import (
 	"github.com/onceberg/onceberg/generator/oapi"
 )
 
-var seeds = flag.Int("seeds", 20, "number of values for each schema in TestHeavyModelsLoseNothing; unions get five times as many")
+var seeds = flag.Int("seeds", 20, "number of values for each schema in TestHeavyModelsAreLossless; unions get five times as many")
 
-// TestHeavyModelsLoseNothing checks that version 2 of the models preserves seeded random values,
+// TestHeavyModelsAreLossless checks that version 2 of the models preserves seeded random values,
 // including unknown fields, through a handler, through encoding/json, and through Visit and FromX.
 // An independent validator must accept each value for the variant that Visit chooses.
-func TestHeavyModelsLoseNothing(t *testing.T) {
+func TestHeavyModelsAreLossless(t *testing.T) {
 	t.Parallel()
 	m := newModule(t)
 	analyses, packages := map[string]*generator.Analysis{}, map[string][]subject{}

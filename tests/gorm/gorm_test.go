@@ -135,7 +135,7 @@ var databases = map[string]struct {
 	},
 }
 
-func TestHabits(t *testing.T) {
+func TestCommonGORMPatterns(t *testing.T) {
 	t.Parallel()
 	for name, d := range databases {
 		for _, prepares := range []bool{false, true} {

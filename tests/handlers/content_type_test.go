@@ -27,7 +27,7 @@ func openGuard(t *testing.T, file string, config runtime.Config) *runtime.Guard 
 	return guard
 }
 
-func TestWrongContentTypeKeepsTheKeyFree(t *testing.T) {
+func TestWrongContentTypeDoesNotConsumeKey(t *testing.T) {
 	t.Parallel()
 	var api generated.API
 	api.CreateNamespace = empty

@@ -33,7 +33,7 @@ func respond(h http.Handler, request string, headers ...string) *httptest.Respon
 	return w
 }
 
-func TestDefaultTypesOfErrors(t *testing.T) {
+func TestDefaultErrorTypes(t *testing.T) {
 	t.Parallel()
 	want := map[string]string{}
 	for errorType, operations := range map[string]string{
@@ -143,7 +143,7 @@ func TestPropertyInUpdatesAndRemovals(t *testing.T) {
 	}
 }
 
-func TestNamesThatNoPathCanHave(t *testing.T) {
+func TestUnaddressableNamesAreRejected(t *testing.T) {
 	t.Parallel()
 	var api generated.API
 	api.CreateNamespace, api.RegisterTable, api.RegisterView = accept, accept, accept

@@ -54,7 +54,7 @@ func TestInputEqualsItsLiteral(t *testing.T) {
 	}
 }
 
-func TestJSONOfInputHasOnlyTheRequest(t *testing.T) {
+func TestInputJSONContainsOnlyRequest(t *testing.T) {
 	t.Parallel()
 	const want = `{"Prefix":"","Namespace":"sales","Table":"orders"}`
 	got, err := json.Marshal(generated.TableExistsInput{Namespace: "sales", Table: "orders"})

@@ -25,7 +25,7 @@ import (
 	"github.com/onceberg/onceberg/store/memory"
 )
 
-func TestRuleIsThatOfTheManual(t *testing.T) {
+func TestAccessRuleMatchesManual(t *testing.T) {
 	t.Parallel()
 	page, _ := os.ReadFile("../../docs/tasks/authenticate.md")
 	source, _ := os.ReadFile("rule_of_manual_test.go")
@@ -241,7 +241,7 @@ func TestRuleForOneNamespace(t *testing.T) {
 	}
 }
 
-func TestFirstRequestOfNodeHasItsLevels(t *testing.T) {
+func TestNamespaceLevelsOnFirstRequest(t *testing.T) {
 	t.Parallel()
 	for name, setUp := range setups {
 		for _, request := range []string{"GET /v1/namespaces/a%2Eb", "HEAD /v1/p/namespaces/a%2Eb", "DELETE /v1/namespaces/a%2Eb", "GET /v1/namespaces?parent=a.b"} {
@@ -260,7 +260,7 @@ func TestFirstRequestOfNodeHasItsLevels(t *testing.T) {
 	}
 }
 
-func TestSeparatorThatNodeLearnsAfterTheCheck(t *testing.T) {
+func TestSeparatorLearnedAfterAuthorize(t *testing.T) {
 	t.Parallel()
 	var server http.Handler
 	var checked, used []string
@@ -280,7 +280,7 @@ func TestSeparatorThatNodeLearnsAfterTheCheck(t *testing.T) {
 }
 
 // The handlers of an existing server split a namespace themselves, so the guard must assume nothing.
-func TestLevelsInExistingServer(t *testing.T) {
+func TestNamespaceLevelsInExistingServer(t *testing.T) {
 	t.Parallel()
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /api/v1/config", func(w http.ResponseWriter, r *http.Request) {
@@ -328,7 +328,7 @@ func TestGeneratedHandlersNeedNoConfigForTheDefaultSeparator(t *testing.T) {
 	}
 }
 
-func TestWarningAboutSeparator(t *testing.T) {
+func TestSeparatorWarning(t *testing.T) {
 	t.Parallel()
 	allow := func(context.Context, *runtime.Request) error { return nil }
 	warning := regexp.MustCompile(`level=WARN .*namespace-separator.*NamespaceLevels`)

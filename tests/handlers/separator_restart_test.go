@@ -53,7 +53,7 @@ func failingConfig(status int) configFunc {
 	}
 }
 
-func TestOnlyTemporaryFailureOfConfigStopsRequests(t *testing.T) {
+func TestOnlyTransientConfigFailureBlocksRequests(t *testing.T) {
 	t.Parallel()
 	for status, want := range map[int]int{400: 200, 403: 200, 500: 200, 501: 200, 429: 503, 503: 503} {
 		got := respond(echoLevels(failingConfig(status)), "GET /v1/namespaces/a.b")

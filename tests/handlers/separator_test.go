@@ -65,7 +65,7 @@ func TestAdvertisedSeparator(t *testing.T) {
 	}
 }
 
-func TestSeparatorOfEachWarehouse(t *testing.T) {
+func TestPerWarehouseSeparator(t *testing.T) {
 	t.Parallel()
 	isDown := true
 	server := echoLevels(func(_ context.Context, in generated.GetConfigInput) (*generated.CatalogConfig, error) {
@@ -86,8 +86,9 @@ func TestSeparatorOfEachWarehouse(t *testing.T) {
 	}
 }
 
-// TestGuardReadsWithAdvertisedSeparator fails the creation of a namespace, on a node that has not served its configuration.
-func TestGuardReadsWithAdvertisedSeparator(t *testing.T) {
+// TestSubrequestsUseAdvertisedSeparator fails the creation of a namespace, on a node that has not
+// served its configuration.
+func TestSubrequestsUseAdvertisedSeparator(t *testing.T) {
 	t.Parallel()
 	for _, base := range []string{"/v1", "/v1/main"} {
 		reads := make(chan string, 100)

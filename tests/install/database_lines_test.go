@@ -37,9 +37,9 @@ const insertAndCount = `CreateNamespace: func(ctx context.Context, _ catalog.Cre
 	return &catalog.CreateNamespaceResponse{Namespace: []string{fmt.Sprint(rows)}}, err
 },`
 
-// TestLinesForDatabases pastes the lines printed by "gen init" into a server whose database code is
-// in a sibling module.
-func TestLinesForDatabases(t *testing.T) {
+// TestPrintedSetupWorksOnEachDatabase pastes the lines printed by "gen init" into a server whose
+// database code is in a sibling module.
+func TestPrintedSetupWorksOnEachDatabase(t *testing.T) {
 	prepareWorkspaces(t)
 	postgres := func(t *testing.T) string { return testdb.Postgres(t).Database(t) }
 	mysql := func(t *testing.T) string { return testdb.MySQL(t).Database(t) }

@@ -103,7 +103,7 @@ func installFromClone(t *testing.T, clone string) {
 }
 
 // Many Go users already have a binary named gen or server.
-func TestInstallKeepsOtherPrograms(t *testing.T) {
+func TestInstallKeepsUnrelatedBinaries(t *testing.T) {
 	for name, test := range map[string]struct{ program, create string }{
 		"other module": {"server", `go mod init ` + module + `-tools; echo 'package main; func main() {}' >main.go; go build -o "$GOBIN/server"`},
 		"script":       {"gen", `echo '#!/bin/sh' >"$GOBIN/gen"; chmod +x "$GOBIN/gen"`},

@@ -10,9 +10,9 @@ import (
 	"testing"
 )
 
-// TestProjectLeavesItsMachine creates a project from an unpublished clone, then uses it where that
-// clone doesn't exist.
-func TestProjectLeavesItsMachine(t *testing.T) {
+// TestProjectWorksWithoutOriginalClone creates a project from an unpublished clone, then uses it
+// where that clone doesn't exist.
+func TestProjectWorksWithoutOriginalClone(t *testing.T) {
 	root := t.TempDir()
 	t.Setenv("ROOT", root)
 	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -trimpath") // lets all runs share the build cache

@@ -85,8 +85,9 @@ func disconnectScenarios(e *entry) []scenario {
 // transaction middleware runs behind the guard.
 func (r row) isRecommended() bool { return !r.entry.isInside && r.backend.tx.side != beforeGuard }
 
-// TestSlowIsNotBroken checks that latency alone has no effect that an application can observe.
-func TestSlowIsNotBroken(t *testing.T) {
+// TestLatencyAloneHasNoEffect checks that latency alone has no effect that an application can
+// observe.
+func TestLatencyAloneHasNoEffect(t *testing.T) {
 	remote := withLatency(farthest, "-farthest", entries, mountEntries, transactionEntries)
 	for _, s := range setups {
 		for i, r := range where(family{entries: remote}.rows(s), row.isRecommended) {

@@ -13,7 +13,7 @@ import (
 
 // A setup's cells say something about real stores only if its store obeys the contract.
 
-func TestSmallestStoreObeysContract(t *testing.T) {
+func TestMinimalStoreSatisfiesContract(t *testing.T) {
 	storetest.Run(t, func(testing.TB) storetest.Instance {
 		instance := newInstance()
 		instance.Store = smallestStore{instance.Store, func() {}}
@@ -21,7 +21,7 @@ func TestSmallestStoreObeysContract(t *testing.T) {
 	})
 }
 
-func TestTransactionalStoreObeysContract(t *testing.T) {
+func TestTransactionalStoreSatisfiesContract(t *testing.T) {
 	storetest.RunTransactional(t, func(testing.TB) storetest.Instance {
 		instance := newInstance()
 		instance.Store = &transactionalStore{Store: instance.Store, database: &database{records: instance.Store}, hasCrashed: func() bool { return false }}

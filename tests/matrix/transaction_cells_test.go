@@ -142,10 +142,10 @@ func (b backend) describe(part string) string {
 	return part
 }
 
-// TestTransactionsKeepRefusals checks that when a handler rejects a request and its writes are
+// TestRejectionSurvivesRollback checks that when a handler rejects a request and its writes are
 // rolled back, the client gets that rejection, as in the control. TestMatrix would also accept
 // "state unknown".
-func TestTransactionsKeepRefusals(t *testing.T) {
+func TestRejectionSurvivesRollback(t *testing.T) {
 	for _, test := range []struct {
 		op, fault, event string
 		want             int

@@ -64,7 +64,7 @@ func withConnection(pool chan struct{}, needsOne func(*http.Request) bool) middl
 const blockedReadTimeout = 2 * time.Second
 
 // A drop, a rename and each replay need a read before the handler, while the request holds its connection.
-func TestRequestMakesWayForItsRead(t *testing.T) {
+func TestRequestYieldsConnectionToSubrequest(t *testing.T) {
 	t.Parallel()
 	const rename = `{"source":{"namespace":["n"],"name":"t"},"destination":{"namespace":["n"],"name":"u"}}`
 	for request, body := range map[string]string{"DELETE " + tableURL: "", "POST /v1/tables/rename": rename, updateTable: firstAppend} {
@@ -104,7 +104,7 @@ func TestRequestMakesWayForItsRead(t *testing.T) {
 }
 
 // A very slow authentication looks like a full pool. Its token is valid once, so a second pass of the request would fail.
-func TestRequestWithUsedTokenIsNotSentAgain(t *testing.T) {
+func TestSingleUseTokenIsNotResent(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var mu sync.Mutex
@@ -135,7 +135,7 @@ func (brokenStore) Reserve(context.Context, store.Claim) (store.Reservation, err
 	return store.Reservation{}, errors.New("down")
 }
 
-func TestRequestThatMakesWayRunsOnceWithoutStore(t *testing.T) {
+func TestYieldingRequestRunsOnceWithoutStore(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := &stubCatalog{}
@@ -148,7 +148,7 @@ func TestRequestThatMakesWayRunsOnceWithoutStore(t *testing.T) {
 }
 
 // Only mutations get a transaction. A GET handler takes a connection from the pool, unless its context has one.
-func TestRequestMakesWayForHandlerOfItsRead(t *testing.T) {
+func TestRequestYieldsConnectionToSubrequestHandler(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c, pool := &stubCatalog{}, make(chan struct{}, 1)

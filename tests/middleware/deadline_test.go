@@ -41,7 +41,7 @@ func TestHandlerHasNoDeadlineWhileClientWaits(t *testing.T) {
 	})
 }
 
-func TestHandlerEndsAfterClientHasLeft(t *testing.T) {
+func TestHandlerTimesOutAfterClientDisconnects(t *testing.T) {
 	forEachServer(t, runtime.Config{}, func(t *testing.T, wrap wrapper) {
 		server := wrap(func(_ http.ResponseWriter, r *http.Request) error {
 			if r.Method == http.MethodDelete {

@@ -42,7 +42,7 @@ func TestConflictIsNotConfirmedWithAnExpiredToken(t *testing.T) {
 	}
 }
 
-func TestExpiredTokenIsNotTakenForAUsedOne(t *testing.T) {
+func TestExpiredTokenIsNotMistakenForSingleUse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log strings.Builder
 		key, expiry := newKey(), time.Now().Add(time.Hour)

@@ -15,7 +15,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/echov4"
 )
 
-func TestProtectWarnsOfIgnoredKey(t *testing.T) {
+func TestProtectWarnsAboutIgnoredKey(t *testing.T) {
 	t.Parallel()
 	own := &runtime.Operation{ID: "own", Method: "POST", Path: "/v1/own", Status: 200, Idempotent: true, KeyHeader: "Idempotency-Key"}
 	for _, name := range []string{"http", "echo", "authorize"} {

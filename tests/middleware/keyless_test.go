@@ -19,7 +19,7 @@ import (
 )
 
 // After a 401, Java deletes the files of its commit. Other clients need the 401 to renew their token.
-func TestRepetitionWithoutKeyAndToken(t *testing.T) {
+func TestUnauthenticatedKeylessRetry(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const (
@@ -65,7 +65,7 @@ func TestRepetitionWithoutKeyAndToken(t *testing.T) {
 }
 
 // PyIceberg sends no key, and needs the 409 of a creation for create_table_if_not_exists.
-func TestErrorOfKeylessCreationReachesEcho(t *testing.T) {
+func TestKeylessCreateErrorReachesEcho(t *testing.T) {
 	t.Parallel()
 	guard := guardOn(t, newRecords(t), runtime.Config{})
 	e4, e5 := echo4.New(), echo5.New()

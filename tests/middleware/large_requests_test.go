@@ -46,7 +46,7 @@ func afterReadingBody(check middlewareFunc) middlewareFunc {
 	}
 }
 
-func TestRefusedRequestCostsLittleIfTheServerReadsItsBody(t *testing.T) {
+func TestRejectionIsCheapWhenServerReadsBody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const staleKey = "00100000-0000-7000-8000-000000000000" // from 1972; the fake clock starts in 2000
 		large := paddedBody(2 << 20)
@@ -72,7 +72,7 @@ func TestRefusedRequestCostsLittleIfTheServerReadsItsBody(t *testing.T) {
 }
 
 // The guard learns from the first refusal that a read proves nothing on this server.
-func TestRefusedRequestCostsLittleIfReadsArePublic(t *testing.T) {
+func TestRejectionIsCheapWhenReadsArePublic(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		packed := gzipped(paddedBody(2 << 20))
 		publicReads := checkWith(func(r *http.Request) int { return map[string]int{"POST": http.StatusUnauthorized}[r.Method] })
@@ -140,7 +140,7 @@ func TestLoginPageIsNotReplayedInTransactionalMode(t *testing.T) {
 }
 
 // An access log or a rate limit that ignores the guard's requests must still see each attempt to guess a token.
-func TestLargeRequestOfStrangerIsNotMarked(t *testing.T) {
+func TestLargeUnauthenticatedRequestIsNotMarkedAsSubrequest(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		for _, p := range positions {
@@ -184,7 +184,7 @@ func TestLargeCommitGetsItsTransaction(t *testing.T) {
 }
 
 // A client with an expired token needs its 401 at once, also while the guard reads the body of a stranger.
-func TestSlowBodyDelaysNoOtherRefusal(t *testing.T) {
+func TestSlowBodyDoesNotDelayOtherRejections(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		server := positions[0].build(guardOn(t, newRecords(t), runtime.Config{}), onlyAlice(403), &stubCatalog{})

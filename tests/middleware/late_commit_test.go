@@ -56,7 +56,7 @@ func aliceCommits(key string) *http.Request {
 }
 
 // The first attempt stalls behind the authentication. Its token expires, and another node refuses its retry.
-func TestLateCommitDoesNotRunAfterItsRetryWasRefused(t *testing.T) {
+func TestLateCommitDoesNotRunAfterRejectedRetry(t *testing.T) {
 	forEachCheck(t, func(t *testing.T, duration time.Duration, build serverBuilder) {
 		records, catalog, key := newRecords(t), &stubCatalog{}, newKey()
 		var isExpired atomic.Bool
@@ -86,7 +86,7 @@ func TestLateCommitDoesNotRunAfterItsRetryWasRefused(t *testing.T) {
 	})
 }
 
-func TestSlowAuthenticationStopsNoCommit(t *testing.T) {
+func TestSlowAuthenticationDoesNotBlockCommits(t *testing.T) {
 	forEachCheck(t, func(t *testing.T, duration time.Duration, build serverBuilder) {
 		catalog := &stubCatalog{}
 		server := build(loggedGuard(t, nil, io.Discard), remoteCheck(duration, acceptAll), catalog)
@@ -98,7 +98,7 @@ func TestSlowAuthenticationStopsNoCommit(t *testing.T) {
 	})
 }
 
-func TestLateCommitNeedsACheckWithAResult(t *testing.T) {
+func TestLateCommitRequiresConclusiveAuthCheck(t *testing.T) {
 	for _, status := range []int{0, 200, 204, 302, 400, 404, 408, 429, 500, 504} { // 0 is no response
 		synctest.Test(t, func(t *testing.T) {
 			catalog := &stubCatalog{}
@@ -120,7 +120,7 @@ func TestLateCommitNeedsACheckWithAResult(t *testing.T) {
 	}
 }
 
-func TestTimeoutOfAuthorizeLetsNoLateCommitRun(t *testing.T) {
+func TestAuthorizeTimeoutBlocksLateCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var calls atomic.Int32
 		guard := guardOn(t, newRecords(t), runtime.Config{Authorize: func(ctx context.Context, _ *runtime.Request) error {
@@ -139,7 +139,7 @@ func TestTimeoutOfAuthorizeLetsNoLateCommitRun(t *testing.T) {
 }
 
 // After a stall of the database, each waiting commit is late, and its check finds no free connection.
-func TestLateCommitsPassAFullPool(t *testing.T) {
+func TestLateCommitsSucceedWithExhaustedPool(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		catalog, pool, start := &stubCatalog{}, make(chan struct{}, 1), time.Now()
 		server := onGroup(loggedGuard(t, nil, io.Discard), withConnection(pool, anyRequest), catalog)
@@ -161,7 +161,7 @@ func TestLateCommitsPassAFullPool(t *testing.T) {
 }
 
 // The request ends during the authentication, because its client leaves or a middleware's own deadline passes.
-func TestSilentAuthenticationIsNoSuccess(t *testing.T) {
+func TestAbortedAuthenticationIsNotTreatedAsSuccess(t *testing.T) {
 	withDeadline := func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			ctx, cancel := context.WithTimeout(r.Context(), 100*time.Millisecond)
@@ -182,7 +182,7 @@ func TestSilentAuthenticationIsNoSuccess(t *testing.T) {
 }
 
 // A middleware runs its transaction again after the 503 with which the commit makes way.
-func TestLateCommitBehindARepeatingMiddleware(t *testing.T) {
+func TestLateCommitBehindRetryingMiddleware(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		catalog := &stubCatalog{}
 		server := aroundMux(loggedGuard(t, nil, io.Discard), func(next http.Handler) http.Handler {
@@ -222,7 +222,7 @@ func TestLateCommitDoesNotWaitForItsDuplicates(t *testing.T) {
 }
 
 // The authentication accepts a used token in the guard's reads, but not in a second pass of the request.
-func TestRetryOfLateCommitWithOneTimeTokens(t *testing.T) {
+func TestLateCommitRetryWithSingleUseTokens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var used sync.Map
 		catalog, key := &stubCatalog{}, newKey()
@@ -241,7 +241,7 @@ func TestRetryOfLateCommitWithOneTimeTokens(t *testing.T) {
 }
 
 // A simple middleware for gzip turns silence into a 200 with a compressed empty body.
-func TestCompressedSilenceIsNoSuccess(t *testing.T) {
+func TestEmptyGzipResponseIsNotTreatedAsSuccess(t *testing.T) {
 	for _, runsHandler := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			var log strings.Builder

@@ -46,7 +46,7 @@ const (
 )
 
 // After one success without Middleware, the log names the route, and Protect serves that operation.
-func TestProtectServesOperationThatHasMissedMiddleware(t *testing.T) {
+func TestProtectCoversRouteWithoutMiddleware(t *testing.T) {
 	t.Parallel()
 	for name, build := range partlyGuarded {
 		for _, request := range []string{unguardedCommit, unguardedDrop} {
@@ -75,7 +75,7 @@ func TestProtectServesOperationThatHasMissedMiddleware(t *testing.T) {
 	}
 }
 
-func TestProtectServesOperationThatHasMissedMiddlewareInTransactionalMode(t *testing.T) {
+func TestProtectCoversRouteWithoutMiddlewareInTransactionalMode(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		catalog, key := &stubCatalog{}, newKey()
@@ -113,7 +113,7 @@ func (s *reservationCounter) Reserve(ctx context.Context, claim store.Claim) (st
 }
 
 // The authentication refuses the first request of a node, or fails. That must cost no write, and must not harm the retry.
-func TestRequestThatEndsBeforeMiddlewareReservesNothing(t *testing.T) {
+func TestNoReservationIfRequestEndsBeforeMiddleware(t *testing.T) {
 	t.Parallel()
 	for name, build := range fullyGuarded {
 		for _, status := range []int{401, 500} {

@@ -42,7 +42,7 @@ func withReads(op *runtime.Operation, paths ...string) []*runtime.Operation {
 	return operations
 }
 
-func TestNearestReadChecksTheRights(t *testing.T) {
+func TestReplayIsAuthorizedByNearestRead(t *testing.T) {
 	const (
 		list, listURL   = "/v1/{prefix}/namespaces", "/v1/p/namespaces"
 		table, tableURL = list + "/{namespace}/tables/{table}", listURL + "/a%1Fb/tables/t%20t"
@@ -109,7 +109,7 @@ func TestNearestReadChecksTheRights(t *testing.T) {
 }
 
 // The application gives the guard only its own operation, and serves loadTable with its own code.
-func TestRightsAreCheckedWithIcebergsLoads(t *testing.T) {
+func TestReplayIsAuthorizedByIcebergLoad(t *testing.T) {
 	const table, url = "/v1/{prefix}/namespaces/{namespace}/tables/{table}", "/v1/p/namespaces/n/tables/t"
 	reconcile := func(context.Context, *runtime.Request) (runtime.ReconcileResult, any, error) {
 		return runtime.ReconcileApplied, map[string]string{"data": "private"}, nil
@@ -135,7 +135,7 @@ func TestRightsAreCheckedWithIcebergsLoads(t *testing.T) {
 }
 
 // Many clients may add an object, but not list all.
-func TestOtherAPIsReadNoList(t *testing.T) {
+func TestNonIcebergReplayDoesNotRequireListAccess(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		operations, object, key := withReads(shopOperations("POST", "/orders")[0], "/orders"), &guardedObject{}, newKey()
 		server := guardPositions["generated"](guardOn(t, newRecords(t), runtime.Config{}), operations, object.serve)

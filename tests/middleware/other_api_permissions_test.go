@@ -60,7 +60,7 @@ func shopPositions() map[string]func(*runtime.Guard, []*runtime.Operation, http.
 	return servers
 }
 
-func TestReadDecidesTheReplayInOtherAPIs(t *testing.T) {
+func TestSubrequestAuthorizesNonIcebergReplay(t *testing.T) {
 	const cancel, cancelURL, item, itemURL = "/orders/{id}/cancel", "/orders/1/cancel", "/orders/{id}/items/{item}", "/orders/1/items/2"
 	for name, c := range map[string]struct {
 		method, path, url string
@@ -110,7 +110,7 @@ func TestReadDecidesTheReplayInOtherAPIs(t *testing.T) {
 	}
 }
 
-func TestReadOfAStreamEndsAtItsStatus(t *testing.T) {
+func TestStreamingSubrequestStopsAfterStatus(t *testing.T) {
 	for position, serve := range shopPositions() {
 		t.Run(position, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -130,7 +130,7 @@ func TestReadOfAStreamEndsAtItsStatus(t *testing.T) {
 }
 
 // The read passes the middlewares of the group again, which cannot serve it as they have served the retry.
-func TestReplayBehindTheMiddlewaresOfAGroup(t *testing.T) {
+func TestReplayBehindGroupMiddleware(t *testing.T) {
 	const request = "POST /orders/1/cancel"
 	for name, newCheck := range map[string]func() func(http.Header) bool{
 		"a token is valid once": func() func(http.Header) bool {
@@ -173,7 +173,7 @@ func TestReplayBehindTheMiddlewaresOfAGroup(t *testing.T) {
 }
 
 // The read needs the lock that the retry holds in a middleware of the group.
-func TestReplayBehindTheLockOfAGroup(t *testing.T) {
+func TestReplayBehindGroupLock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g, operations, key, lock := guardOn(t, newRecords(t), runtime.Config{}), shopOperations("POST", "/orders/{id}/cancel"), newKey(), make(chan bool, 1)
 		e := shopOnGroup(g, operations, new(guardedObject).serve, func(next echo.HandlerFunc) echo.HandlerFunc {
@@ -190,7 +190,7 @@ func TestReplayBehindTheLockOfAGroup(t *testing.T) {
 }
 
 // The generator knows that the read lacks a required parameter, so its 400 is expected.
-func TestInvalidReadCountsAsNoRead(t *testing.T) {
+func TestInvalidReadIsIgnored(t *testing.T) {
 	for position, serve := range shopPositions() {
 		t.Run(position, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

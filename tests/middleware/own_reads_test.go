@@ -20,7 +20,7 @@ import (
 )
 
 // Each request of the client has one slot of a quota, or one token that is valid once.
-func TestReadsLeaveQuotaAndTokenToTheCaller(t *testing.T) {
+func TestSubrequestsDoNotSpendCallerQuotaOrToken(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		for _, p := range positions {
@@ -54,7 +54,7 @@ func TestReadsLeaveQuotaAndTokenToTheCaller(t *testing.T) {
 	})
 }
 
-func TestReadsAreMarked(t *testing.T) {
+func TestSubrequestsAreMarked(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		for _, p := range positions {
@@ -72,7 +72,7 @@ func TestReadsAreMarked(t *testing.T) {
 	})
 }
 
-func TestRateLimitCanSkipReads(t *testing.T) {
+func TestRateLimiterCanSkipSubrequests(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		e := echo.New()
@@ -92,7 +92,7 @@ func TestRateLimitCanSkipReads(t *testing.T) {
 type teamContext struct{ echo.Context }
 
 // A read skips the middlewares before the guard, but its handler needs what they have put into Echo's context.
-func TestReadsKeepValuesOfEchoContext(t *testing.T) {
+func TestSubrequestsKeepEchoContextValues(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var servers []http.Handler
@@ -131,7 +131,7 @@ func TestReadsKeepValuesOfEchoContext(t *testing.T) {
 	})
 }
 
-func TestResponsesOfTheGuardPassMiddlewares(t *testing.T) {
+func TestGuardResponsesPassThroughMiddleware(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		e, key := echo.New(), newKey()
@@ -165,7 +165,7 @@ func TestResponsesOfTheGuardPassMiddlewares(t *testing.T) {
 }
 
 // A middleware before the guard turns the errors of all handlers into responses.
-func TestErrorsOfCommitsAreMappedByMiddleware(t *testing.T) {
+func TestMiddlewareMapsCommitErrors(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const missing = `{"error":{"type":"NoSuchTableException"}}`

@@ -23,7 +23,7 @@ func unlessRevoked(isRevoked *bool) echo4.MiddlewareFunc {
 }
 
 // A group authenticates behind the guard, and that guard does not serve loadTable.
-func TestRevokedTokenGetsNoReplayIfTheGuardSkipsTheRead(t *testing.T) {
+func TestNoReplayForRevokedTokenWithoutSubrequest(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		for name, protect := range map[string]func(*echo4.Echo, *runtime.Guard){
@@ -120,7 +120,7 @@ func TestRepeatedCommitIsFoundBehindDecompress(t *testing.T) {
 }
 
 // A middleware before the guard prepares a value for each route, so the handler of a read that skips it panics.
-func TestReadPassesMiddlewaresIfItsHandlerPanics(t *testing.T) {
+func TestSubrequestFallsBackToMiddlewareAfterPanic(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		e, key := echo4.New(), newKey()
@@ -142,7 +142,7 @@ func TestReadPassesMiddlewaresIfItsHandlerPanics(t *testing.T) {
 }
 
 // Anybody can read the table, but a commit needs a login.
-func TestRedirectedCommitGetsNoSuccess(t *testing.T) {
+func TestRedirectedCommitIsNotReportedAsSuccess(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		needsLogin := checkWith(func(r *http.Request) int { return map[string]int{"POST": http.StatusFound}[r.Method] })

@@ -25,7 +25,7 @@ func withBody(server http.Handler, body string) http.Handler {
 }
 
 // The guard does not know the header of the token, as for each record of an earlier release.
-func TestUnusualRefusalsGetNoReplay(t *testing.T) {
+func TestNoReplayAfterUnusualRejection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		table := tableJSON("a", "private")
 		cfg := runtime.Config{Reconcile: func(context.Context, *runtime.Request) (runtime.ReconcileResult, any, error) {
@@ -58,7 +58,7 @@ func TestUnusualRefusalsGetNoReplay(t *testing.T) {
 }
 
 // Bob may create tables, but not read Alice's table.
-func TestReplayNeedsTheRightToRead(t *testing.T) {
+func TestReplayRequiresReadPermission(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		isForbidden := func(method, token string) bool { return method == http.MethodGet && token == "bob" }
 		mux := http.NewServeMux()
@@ -152,7 +152,7 @@ func TestMoveFromMiddlewareToProtect(t *testing.T) {
 	})
 }
 
-func TestTransactionWithoutTokenCausesNoRead(t *testing.T) {
+func TestUnauthenticatedTransactionSendsNoSubrequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		requests := 0
 		server := runtime.Protect(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

@@ -115,7 +115,7 @@ func (c tableClient) wantSnapshots(want ...int) {
 	}
 }
 
-func TestPostgresRefusedCommitIsRolledBack(t *testing.T) {
+func TestPostgresRejectedCommitIsRolledBack(t *testing.T) {
 	for name, key := range map[string]string{"with a key": newKey(), "without a key": ""} {
 		t.Run(name, func(t *testing.T) {
 			forEachTransactionPosition(t, txcatalog.Routers, func(t *testing.T, c *txcatalog.Catalog, router txcatalog.Router, position txcatalog.Position) {

@@ -128,7 +128,7 @@ func TestUndeclaredSecretsAreNotStored(t *testing.T) {
 }
 
 // After a slow attempt, the table may be one that somebody has registered again. Only the same metadata file lets the drop run again.
-func TestPurgeNeedsProof(t *testing.T) {
+func TestPurgeRerunRequiresSameMetadataFile(t *testing.T) {
 	for _, c := range []struct {
 		query, laterFile string
 		want             int
@@ -152,7 +152,7 @@ func TestPurgeNeedsProof(t *testing.T) {
 	}
 }
 
-func TestOtherAPIDoesNotRunTwice(t *testing.T) {
+func TestNonIcebergOperationRunsOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		op := &runtime.Operation{ID: "order", Method: "POST", Path: "/orders", Idempotent: true, KeyHeader: "Idempotency-Key"}
 		op.CheckKey = func(string) error { return nil }
@@ -211,7 +211,7 @@ func TestGuardOnSingleRoute(t *testing.T) {
 	})
 }
 
-func TestEchoMiddlewaresKeepTheirErrors(t *testing.T) {
+func TestEchoMiddlewareErrorsArePreserved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e, key := echo4.New(), newKey()
 		e.Use(func(next echo4.HandlerFunc) echo4.HandlerFunc {
@@ -275,7 +275,7 @@ func (s slowStore) Reserve(ctx context.Context, claim store.Claim) (store.Reserv
 }
 
 // A token ends while a commit waits for its reservation. The retry gets no 4xx, or the commit does not run.
-func TestRefusalBeforeReservation(t *testing.T) {
+func TestRetryRejectedBeforeReservation(t *testing.T) {
 	for retryNode, want := range []int{500, 401} {
 		synctest.Test(t, func(t *testing.T) {
 			records, key, runs, expiry := slowStore{newRecords(t)}, newKey(), 0, time.Now().Add(time.Second)
@@ -306,7 +306,7 @@ func TestRefusalBeforeReservation(t *testing.T) {
 	}
 }
 
-func TestSilenceAtDeadline(t *testing.T) {
+func TestNoResponseAtDeadlineIsUnknownOutcome(t *testing.T) {
 	forEachServer(t, runtime.Config{ExecutionTimeout: time.Minute}, func(t *testing.T, wrap wrapper) {
 		server, key := wrap(func(_ http.ResponseWriter, r *http.Request) error {
 			if r.Method == http.MethodPost {
@@ -320,7 +320,7 @@ func TestSilenceAtDeadline(t *testing.T) {
 	})
 }
 
-func TestPlanWithVersion4Key(t *testing.T) {
+func TestPlanWithUUIDv4Key(t *testing.T) {
 	forEachServer(t, runtime.Config{}, func(t *testing.T, wrap wrapper) {
 		key := newKey()
 		key = key[:14] + "4" + key[15:]

@@ -12,7 +12,7 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-func TestRefusedRetryIsLoggedOnce(t *testing.T) {
+func TestRejectedRetryIsLoggedOnce(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var log strings.Builder

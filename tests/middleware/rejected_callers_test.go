@@ -18,7 +18,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/echov4"
 )
 
-func TestRefusedCallerGetsNoReplay(t *testing.T) {
+func TestNoReplayForRejectedCaller(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		for _, p := range positions {
@@ -48,7 +48,7 @@ func TestRefusedCallerGetsNoReplay(t *testing.T) {
 	})
 }
 
-func TestKeyBelongsToTenant(t *testing.T) {
+func TestKeyIsBoundToTenant(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		for _, c := range []struct {
@@ -88,7 +88,7 @@ const tableWithFirstAppend = `{"metadata":{"format-version":2,"table-uuid":"a","
 	`"snapshots":[{"snapshot-id":7,"sequence-number":1}]},"metadata-location":"m.json"}`
 
 // Bob can read the table, so he can write a commit that it already has.
-func TestReaderGetsNoSuccessForCommit(t *testing.T) {
+func TestReadOnlyCallerCannotConfirmCommit(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		readOnly := checkWith(func(r *http.Request) int { return map[string]int{"POST": http.StatusForbidden}[r.Method] })
@@ -106,7 +106,7 @@ func TestReaderGetsNoSuccessForCommit(t *testing.T) {
 }
 
 // The functions check the rights themselves, so only a read can show that the caller has lost them.
-func TestOperationWithoutRuleNeedsAcceptedFirstCaller(t *testing.T) {
+func TestReplayWithoutRuleRequiresAuthorizedOriginalCaller(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		op := &runtime.Operation{

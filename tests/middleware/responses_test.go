@@ -90,7 +90,7 @@ func TestFlush(t *testing.T) {
 	})
 }
 
-func TestErrorOfHandler(t *testing.T) {
+func TestHandlerErrorIsMappedAndReplayed(t *testing.T) {
 	forEachServer(t, runtime.Config{}, func(t *testing.T, wrap wrapper) {
 		server, key := wrap(func(w http.ResponseWriter, _ *http.Request) error {
 			w.Header().Set("Content-Type", "application/json")
@@ -142,7 +142,7 @@ func TestAuthorizeBeforeReplay(t *testing.T) {
 }
 
 // The guard must get the error itself. From the status alone, the outcome of the first attempt would be unknown.
-func TestGuardGetsErrorOfEchoHandler(t *testing.T) {
+func TestGuardSeesEchoHandlerError(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var err error = &runtime.Error{Status: 500, NotApplied: true}

@@ -59,7 +59,7 @@ func TestFindsOperation(t *testing.T) {
 	})
 }
 
-func TestKeyBelongsToPath(t *testing.T) {
+func TestKeyIsBoundToPath(t *testing.T) {
 	forEachServer(t, runtime.Config{}, func(t *testing.T, wrap wrapper) {
 		server, key := wrap(succeed), newKey()
 		wantResponse(t, send(server, "POST /one/v1/a/b/namespaces", key), 200, "", false)

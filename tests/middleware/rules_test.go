@@ -49,7 +49,7 @@ func muxOfOperations(operations []*runtime.Operation, h http.HandlerFunc) http.H
 }
 
 // The drop fails, and the load always returns the same response.
-func TestSecondRunNeedsProof(t *testing.T) {
+func TestRerunRequiresProof(t *testing.T) {
 	const index = `{"metadata":{"table-uuid":"a","index-uuid":"b"}}`
 	unknown, consistent := &runtime.Rule{Effect: "unknown"}, runtime.Config{ConsistentReads: true}
 	drop := func(load, uuid string) *runtime.Rule {
@@ -99,7 +99,7 @@ func TestSecondRunNeedsProof(t *testing.T) {
 	}
 }
 
-func TestCodeOfEarlierReleasesStillRunsAgain(t *testing.T) {
+func TestLegacyGeneratedCodeStillReruns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var takenOver []bool
 		operations, key := []*runtime.Operation{keyed("DELETE", indexPath, 204, nil)}, newKey()

@@ -45,7 +45,7 @@ func TestPanicReachesMiddleware(t *testing.T) {
 }
 
 // The middleware runs the transaction again after a serialization failure.
-func TestMiddlewareRepeatsItsTransaction(t *testing.T) {
+func TestMiddlewareRetriesTransaction(t *testing.T) {
 	t.Parallel()
 	for _, mode := range []string{"key", "keyless, then a refusal"} {
 		synctest.Test(t, func(t *testing.T) {
@@ -170,7 +170,7 @@ func TestSlowCommitBehindTimeoutRunsOnce(t *testing.T) {
 	}
 }
 
-func TestRefusedReadDoesNotUseOpenTransaction(t *testing.T) {
+func TestRejectedSubrequestDoesNotUseOpenTransaction(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		d, key, start := &slowDatabase{table: emptyTable, failsCommit: true}, newKey(), time.Now()
@@ -185,7 +185,7 @@ func TestRefusedReadDoesNotUseOpenTransaction(t *testing.T) {
 }
 
 // The middleware sets Content-Encoding before the handler.
-func TestErrorIsReplayedBehindEarlyContentCoding(t *testing.T) {
+func TestErrorIsReplayedWithPresetContentEncoding(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		e := echo.New()
@@ -214,7 +214,7 @@ func TestErrorIsReplayedBehindEarlyContentCoding(t *testing.T) {
 }
 
 // The middleware commits when the response begins, and panics if that fails.
-func TestPanicWhileResponsePassesFreesKey(t *testing.T) {
+func TestPanicDuringResponseWriteReleasesKey(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		e, n := echo.New(), 0
@@ -244,7 +244,7 @@ func TestPanicWhileResponsePassesFreesKey(t *testing.T) {
 }
 
 // The middleware is behind the guard, and does not buffer the response. So the handler has written its success when the commit fails.
-func TestFailedCommitBehindGuardIsNoSuccess(t *testing.T) {
+func TestFailedInnerCommitIsNotStoredAsSuccess(t *testing.T) {
 	t.Parallel()
 	for name, build := range map[string]func(*runtime.Guard, *stagingCatalog) http.Handler{
 		"echo4": func(guard *runtime.Guard, c *stagingCatalog) http.Handler {
@@ -289,7 +289,7 @@ func TestFailedCommitBehindGuardIsNoSuccess(t *testing.T) {
 }
 
 // Echo returns an error if a handler gives a 204 a body. That is no failure of the request.
-func TestBodyOf204IsNoFailure(t *testing.T) {
+func TestBodyOn204IsNotAFailure(t *testing.T) {
 	t.Parallel()
 	e, key := echo.New(), newKey()
 	echov4.Protect(e, guardOn(t, newRecords(t), runtime.Config{}))

@@ -118,7 +118,7 @@ func respondWith(status int) func(http.ResponseWriter) {
 const emptyTable = `{"metadata":{"format-version":2,"table-uuid":"a","last-sequence-number":0,"last-updated-ms":1},"metadata-location":"0.json"}`
 
 // A middleware before the guard commits the handler's change, and that commit fails once.
-func TestSuccessIsStoredAfterCommitOfMiddleware(t *testing.T) {
+func TestSuccessIsStoredAfterMiddlewareCommits(t *testing.T) {
 	t.Parallel()
 	const wantsUnknown, wantsPanic = -1, 0
 	for name, server := range map[string]struct {
@@ -160,7 +160,7 @@ func TestSuccessIsStoredAfterCommitOfMiddleware(t *testing.T) {
 }
 
 // The handler has succeeded, but its middleware has not committed yet.
-func TestDuplicateWaitsForCommitOfMiddleware(t *testing.T) {
+func TestDuplicateWaitsForMiddlewareCommit(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		guard, key, commit := guardOn(t, newRecords(t), runtime.Config{}), newKey(), make(chan struct{})
@@ -185,7 +185,7 @@ func TestDuplicateWaitsForCommitOfMiddleware(t *testing.T) {
 const echoFailure = `{"message":"Internal Server Error"}`
 
 // The guard's read sees the change of a failed handler, but the middleware then rolls it back.
-func TestChangeThatIsRolledBackIsNoSuccess(t *testing.T) {
+func TestRolledBackChangeIsNotReportedAsSuccess(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const register = `{"name":"t","metadata-location":"m.json","overwrite":true}`
@@ -202,7 +202,7 @@ func TestChangeThatIsRolledBackIsNoSuccess(t *testing.T) {
 }
 
 // The guard writes the response after a panic. The middleware must still roll back, also in a second run.
-func TestMiddlewareGetsFailureThatTheGuardHasReplaced(t *testing.T) {
+func TestMiddlewareSeesFailureWhenGuardOverridesResponse(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		for _, build := range []func(*runtime.Guard, *stagingCatalog) http.Handler{transactingEcho4, transactingEcho5} {
@@ -229,7 +229,7 @@ func TestMiddlewareGetsFailureThatTheGuardHasReplaced(t *testing.T) {
 }
 
 // DuckDB sends no key. The guard remembers its commits, and must not remember one that was rolled back.
-func TestCommitThatIsRolledBackIsNotRemembered(t *testing.T) {
+func TestRolledBackCommitIsNotRemembered(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := &stagingCatalog{committed: emptyTable, beforeCommit: func() error { return io.ErrClosedPipe }}

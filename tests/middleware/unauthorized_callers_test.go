@@ -59,7 +59,7 @@ func costlyRequests() (all []costlyRequest) {
 }
 
 // The test is not parallel, because it counts all allocations of the process.
-func TestRefusedRequestCostsLittle(t *testing.T) {
+func TestRejectionIsCheap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		requests := costlyRequests()
 		for _, p := range positions {
@@ -103,7 +103,7 @@ func TestRefusedRequestCostsLittle(t *testing.T) {
 }
 
 // Alice has the right to commit, but not to read anything.
-func TestLargeCommitOfUnknownCallerIsAppliedOnce(t *testing.T) {
+func TestLargeCommitFromUnknownCallerIsAppliedOnce(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		onlyWrites := checkWith(func(r *http.Request) int {
@@ -127,7 +127,7 @@ func TestLargeCommitOfUnknownCallerIsAppliedOnce(t *testing.T) {
 	})
 }
 
-func TestResponseOfRouterIsNotStored(t *testing.T) {
+func TestRouterResponseIsNotStored(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		for _, p := range positions {
@@ -173,7 +173,7 @@ func (s serialStore) Release(ctx context.Context, key string, token store.Token)
 }
 
 // On the fake clock, only the store takes time. A valid commit waits for at most one call of a refused client.
-func TestRefusedClientsTakeTurnsAtTheStore(t *testing.T) {
+func TestRejectedClientsDoNotMonopolizeStore(t *testing.T) {
 	t.Parallel()
 	for _, p := range positions {
 		synctest.Test(t, func(t *testing.T) {

@@ -60,7 +60,7 @@ func (a *loggedApp) on5() http.Handler {
 	return e
 }
 
-func TestAccessLogHasTheStatusOfTheClient(t *testing.T) {
+func TestAccessLogMatchesResponseStatus(t *testing.T) {
 	t.Parallel()
 	guard, _ := newGuard(t)
 	dropNote := &runtime.Operation{ID: "dropNote", Method: http.MethodDelete, Path: "/v1/namespaces/{id}"}
@@ -95,7 +95,7 @@ func TestAccessLogHasTheStatusOfTheClient(t *testing.T) {
 	}
 }
 
-func TestMiddlewareStillServesPathsBesideTheAPI(t *testing.T) {
+func TestMiddlewareStillServesNonAPIPaths(t *testing.T) {
 	t.Parallel()
 	e := echo4.New()
 	e.Use(middleware4.StaticWithConfig(middleware4.StaticConfig{HTML5: true, Filesystem: http.FS(fstest.MapFS{"index.html": {Data: []byte("start page")}})}))

@@ -52,7 +52,7 @@ func writes(status int, contentType, body string) check {
 
 func returns(err error) check { return func(step) (bool, error) { return true, err } }
 
-func TestErrorsOfMiddlewaresHaveIcebergsForm(t *testing.T) {
+func TestMiddlewareErrorsUseIcebergFormat(t *testing.T) {
 	forEach(t, versions, func(t *testing.T, v version) {
 		guard, _ := newGuard(t)
 		for _, test := range []struct {
@@ -129,7 +129,7 @@ func TestOwnRoutesAreUnchanged(t *testing.T) {
 	})
 }
 
-func TestOwnRouteThatFunctionWouldReplace(t *testing.T) {
+func TestConflictWithApplicationRouteIsReported(t *testing.T) {
 	forEach(t, versions, func(t *testing.T, v version) {
 		api := &generated.API{DropNamespace: func(context.Context, generated.DropNamespaceInput) error { return nil }}
 		for own, want := range map[string]string{
@@ -153,9 +153,9 @@ func TestOwnRouteThatFunctionWouldReplace(t *testing.T) {
 	})
 }
 
-// TestWhoGetsTheRequest checks the rules in docs/library/handlers.md for the application's own
+// TestRoutePrecedence checks the rules in docs/library/handlers.md for the application's own
 // routes and for unknown paths.
-func TestWhoGetsTheRequest(t *testing.T) {
+func TestRoutePrecedence(t *testing.T) {
 	const team, catalog, unknown = "404 ", "501 ", "400 BadRequestException: No route"
 	forEach(t, mounts, func(t *testing.T, v version) {
 		own := []string{"GET /v1/:org/members", "PUT /v1/:org/members", "GET /v1/namespaces/mine", "GET /v1/acme/namespaces"}
@@ -173,7 +173,7 @@ func TestWhoGetsTheRequest(t *testing.T) {
 	})
 }
 
-func TestTeamsErrorHandlerChoosesTheStatus(t *testing.T) {
+func TestCustomErrorHandlerChoosesStatus(t *testing.T) {
 	forEach(t, versions, func(t *testing.T, v version) {
 		for _, isLater := range []bool{false, true} {
 			a := app{api: &generated.API{}, auth: returns(v.httpError(400, "missing key")), errorStatus: 401, setsHandlerLater: isLater}
@@ -184,7 +184,7 @@ func TestTeamsErrorHandlerChoosesTheStatus(t *testing.T) {
 	})
 }
 
-func TestPanicOfMiddleware(t *testing.T) {
+func TestMiddlewarePanic(t *testing.T) {
 	forEach(t, versions, func(t *testing.T, v version) {
 		guard, _ := newGuard(t)
 		for _, guard := range []*runtime.Guard{guard, nil} {
@@ -197,7 +197,7 @@ func TestPanicOfMiddleware(t *testing.T) {
 }
 
 // Clients take a 404 for a missing table.
-func TestUnknownPathOfTheAPI(t *testing.T) {
+func TestUnknownAPIPathReturns400(t *testing.T) {
 	forEach(t, versions, func(t *testing.T, v version) {
 		api := &generated.API{DropView: func(context.Context, generated.DropViewInput) error { return nil }}
 		h := v.build(app{api: api}, v.base)
@@ -214,7 +214,7 @@ type serviceError struct{ error }
 
 func (serviceError) StatusCode() int { return http.StatusNotFound }
 
-func TestErrorsOfFunctions(t *testing.T) {
+func TestFunctionErrorResponses(t *testing.T) {
 	forEach(t, versions, func(t *testing.T, v version) {
 		withStatusCode := "500 InternalServerException: Internal server error"
 		if strings.HasSuffix(v.name, "5") { // only this error handler calls the method StatusCode

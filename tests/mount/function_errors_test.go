@@ -257,7 +257,7 @@ func mapsAllTo(status int) func(http.ResponseWriter, error) {
 	}
 }
 
-func TestFunctionErrorTakesEchosWay(t *testing.T) {
+func TestFunctionErrorReachesEchoErrorHandler(t *testing.T) {
 	const want = "404 NoSuchTableException: gone"
 	forEachSetUp(t, func(t *testing.T, s setup) {
 		failure := fmt.Errorf("load: %w", errNoRows)
@@ -294,7 +294,7 @@ func TestFunctionErrorTakesEchosWay(t *testing.T) {
 	})
 }
 
-func TestKindsOfErrorHandlers(t *testing.T) {
+func TestErrorHandlerVariants(t *testing.T) {
 	sends := func(status int, contentType, body string) func(http.ResponseWriter, error) {
 		return func(w http.ResponseWriter, _ error) { writes(status, contentType, body)(step{w: w}) }
 	}
@@ -363,7 +363,7 @@ type fullDiskError struct{ error }
 
 func (fullDiskError) Code() int { return 13 }
 
-func TestStatusForUnknownErrorsMakesNoOutageFinal(t *testing.T) {
+func TestCatchAllErrorStatusDoesNotFinalizeOutage(t *testing.T) {
 	outages := []error{&net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}, fullDiskError{errors.New("the disk is full")}}
 	forEach(t, versions, func(t *testing.T, v version) {
 		s := setup{v, newSQLGuard(t, runtime.Config{Mode: runtime.ModeTransactional}), true, true}
@@ -410,7 +410,7 @@ func TestTransactionAfterMappedError(t *testing.T) {
 	})
 }
 
-func TestMiddlewaresAfterFunctionError(t *testing.T) {
+func TestMiddlewareAfterFunctionError(t *testing.T) {
 	forEachSetUp(t, func(t *testing.T, s setup) {
 		for name, around := range map[string]func(http.ResponseWriter, func() error) error{
 			"responds": func(w http.ResponseWriter, next func() error) error {
@@ -434,7 +434,7 @@ func TestMiddlewaresAfterFunctionError(t *testing.T) {
 	})
 }
 
-func TestErrorsOfEchosMiddlewares(t *testing.T) {
+func TestBuiltInEchoMiddlewareErrors(t *testing.T) {
 	forEachSetUp(t, func(t *testing.T, s setup) {
 		for _, request := range []string{loadTable, updateTable} {
 			a := &team{version: s.version, guard: s.guard, loggerHandles: true}
@@ -477,7 +477,7 @@ func TestFunctionErrorBehindProtect(t *testing.T) {
 }
 
 // The guard replaces a conflict that no read confirms. It does so after the middlewares, also with a second outer layer.
-func TestGuardJudgesMappedConflict(t *testing.T) {
+func TestGuardVerifiesMappedConflict(t *testing.T) {
 	const commit = `POST /v1/namespaces/n/tables/t {"requirements":[{"type":"assert-create"}],"updates":[{"action":"assign-uuid","uuid":"u"}]}`
 	forEach(t, versions, func(t *testing.T, v version) {
 		for _, hasProtect := range []bool{false, true} {
@@ -496,7 +496,7 @@ func TestGuardJudgesMappedConflict(t *testing.T) {
 }
 
 // Before it replays a drop to another token, the guard loads the table. Only the error handler knows that the table is missing.
-func TestReadsOfGuardPassErrorHandler(t *testing.T) {
+func TestSubrequestsPassThroughErrorHandler(t *testing.T) {
 	forEach(t, versions, func(t *testing.T, v version) {
 		guard, _ := newGuard(t)
 		s := setup{version: v, guard: guard, hasKey: true}
@@ -512,7 +512,7 @@ func TestReadsOfGuardPassErrorHandler(t *testing.T) {
 }
 
 // A 404 for all unknown errors must not make a failed read look like a missing table.
-func TestFailedReadGrantsNoReplay(t *testing.T) {
+func TestFailedSubrequestDoesNotAuthorizeReplay(t *testing.T) {
 	forEach(t, versions, func(t *testing.T, v version) {
 		for _, readErr := range []error{context.DeadlineExceeded, errUnknown} {
 			guard, _ := newGuard(t)

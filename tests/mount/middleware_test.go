@@ -68,7 +68,7 @@ func TestFunctionReadsValues(t *testing.T) {
 
 type teamContext struct{ echo4.Context }
 
-func TestFunctionReadsValuesOfTeamsOwnContext(t *testing.T) {
+func TestFunctionReadsCustomContextValues(t *testing.T) {
 	t.Parallel()
 	guard, _ := newGuard(t)
 	for _, guard := range []*runtime.Guard{guard, nil} {
@@ -116,7 +116,7 @@ func TestEachMiddlewareRunsOnce(t *testing.T) {
 	})
 }
 
-func TestMiddlewaresSeeTheNamesThatTheFunctionGets(t *testing.T) {
+func TestMiddlewareAndFunctionSeeSameNames(t *testing.T) {
 	forEach(t, mounts, func(t *testing.T, v version) {
 		var seen []string
 		notes := func(s step) (bool, error) {
@@ -141,7 +141,7 @@ func TestMiddlewaresSeeTheNamesThatTheFunctionGets(t *testing.T) {
 	})
 }
 
-func TestReplayNeedsTheMiddlewareOfTheLoad(t *testing.T) {
+func TestReplayRunsLoadOperationMiddleware(t *testing.T) {
 	forEach(t, mounts, func(t *testing.T, v version) {
 		guard, _ := newGuard(t)
 		mayRead := true
@@ -163,7 +163,7 @@ func TestReplayNeedsTheMiddlewareOfTheLoad(t *testing.T) {
 }
 
 // After a 401, Iceberg's Java client deletes the files of a commit.
-func TestRefusedRetryOfCommit(t *testing.T) {
+func TestRejectedCommitRetry(t *testing.T) {
 	forEach(t, versions, func(t *testing.T, v version) {
 		for name, test := range map[string]struct {
 			isInPre bool
@@ -195,7 +195,7 @@ func TestRefusedRetryOfCommit(t *testing.T) {
 	})
 }
 
-func TestMiddlewaresOfPreStillChangeTheRoute(t *testing.T) {
+func TestPreMiddlewareCanStillChangeRoute(t *testing.T) {
 	t.Parallel()
 	for _, isLater := range []bool{false, true} {
 		guard, _ := newGuard(t)
@@ -229,7 +229,7 @@ func TestMiddlewaresOfPreStillChangeTheRoute(t *testing.T) {
 	}
 }
 
-func TestGroupOfHost(t *testing.T) {
+func TestMountOnHostGroup(t *testing.T) {
 	t.Parallel()
 	e := echo4.New()
 	e.GET("/v1/config", func(echo4.Context) error { return echo4.ErrNotFound })

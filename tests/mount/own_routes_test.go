@@ -29,9 +29,9 @@ import (
 	"github.com/onceberg/onceberg/store/memory"
 )
 
-// TestOwnRoutesBehaveAsWithoutUs sends the same requests to an application with and without each
+// TestApplicationRoutesAreUnaffected sends the same requests to an application with and without each
 // entry point, and compares what its client, its middleware and its disk see.
-func TestOwnRoutesBehaveAsWithoutUs(t *testing.T) {
+func TestApplicationRoutesAreUnaffected(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it starts 900 servers")
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-func TestStatusOfDatabaseOutage(t *testing.T) {
+func TestDatabaseOutageStatus(t *testing.T) {
 	outage := fmt.Errorf("load: %w", fullDiskError{errors.New("the secret disk is full")})
 	forEach(t, versions, func(t *testing.T, v version) {
 		s := setup{v, newSQLGuard(t, runtime.Config{}), false, true}

@@ -38,7 +38,7 @@ func addFiber3Routes(app *fiber.App, b *backend) {
 	}
 }
 
-func TestFiber3MiddlewareIsRefused(t *testing.T) {
+func TestFiber3MiddlewareIsRejected(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		wantFiberRejection(t, func(b *backend, middleware func(http.Handler) http.Handler) http.Handler {

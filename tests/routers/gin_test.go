@@ -71,7 +71,7 @@ func TestGinAtDeadline(t *testing.T) {
 }
 
 // Behind the usual adapter for middlewares of net/http, Gin's handlers write past the guard.
-func TestResponsePastTheGuard(t *testing.T) {
+func TestResponseBypassesGuard(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		for _, guarded := range []guardMiddleware{useMiddleware, useProtect} {

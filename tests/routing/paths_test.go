@@ -12,7 +12,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/codec"
 )
 
-func TestSpellingsOfLiterals(t *testing.T) {
+func TestLiteralSegmentEncodings(t *testing.T) {
 	t.Parallel()
 	for template, paths := range map[string][]string{
 		"/café/{id}":      {"/caf%C3%A9/7", "/caf%c3%a9/7", "/café/7", "/caf%C3%A9/a%2Fb"},

@@ -41,7 +41,7 @@ func TestS3PageIsShort(t *testing.T) {
 }
 
 // With the versions of the catalog server, the SDK is compiled only once.
-func TestS3PageHasTheVersionsOfTheServer(t *testing.T) {
+func TestS3PageUsesServerSDKVersions(t *testing.T) {
 	required := readFile(t, filepath.Join(interop.Root, "cmd", "server", "go.mod"))
 	for _, module := range regexp.MustCompile(`\S+@v\S+`).FindAllString(bucketSteps(t, "go get", "```"), -1) {
 		if !strings.Contains(required, strings.Replace(module, "@", " ", 1)) {

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// TestLinesForDatabases in package install compiles and runs the lines.
-func TestLinesFitDatabase(t *testing.T) {
+// TestPrintedSetupWorksOnEachDatabase in package install compiles and runs the lines.
+func TestPrintedSetupMatchesDatabase(t *testing.T) {
 	t.Setenv("GOWORK", "")
 	const (
 		pgxpool = "github.com/jackc/pgx/v5/pgxpool"

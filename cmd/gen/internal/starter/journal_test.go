@@ -9,7 +9,7 @@ import (
 
 // A command can take minutes, during which the user or a second "gen init" may write into a
 // directory that it created. The rollback must keep those files.
-func TestFailureKeepsFilesOfOthers(t *testing.T) {
+func TestRollbackKeepsUnrelatedFiles(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"services/other/main.go", "services/lake/notes.txt", "services/lake/catalog/own.go"} {
 		root := t.TempDir()

@@ -34,7 +34,7 @@ func settingsOf(p *Project) (settings string) {
 	return settings
 }
 
-func TestSettingsFitTheSpec(t *testing.T) {
+func TestSettingsMatchSpec(t *testing.T) {
 	t.Parallel()
 	const schemas = "components:\n  schemas:\n    TableMetadata: {type: object}\n    CreateViewRequest: {required: [properties]}\n"
 	const catalog = "spec: " + specFile + "\nout: catalog\npackage: catalog\nrouter: echo\nmodels: 2\n"
@@ -76,7 +76,7 @@ func TestSettingsFitTheSpec(t *testing.T) {
 	}
 }
 
-func TestOtherSpecIsCopiedOnlyFromOutsideTheModule(t *testing.T) {
+func TestCustomSpecIsCopiedOnlyFromOutsideModule(t *testing.T) {
 	t.Parallel()
 	root := newDir(t, map[string]string{
 		"team/go.mod": goMod, "team/api/orders.yaml": orders, "team/same.yaml": orders, "team/taken.yaml": "ours",
@@ -112,7 +112,7 @@ func TestOtherSpecIsCopiedOnlyFromOutsideTheModule(t *testing.T) {
 	}
 }
 
-func TestServerIsNotWrittenForAConfiguredOtherAPI(t *testing.T) {
+func TestStarterIsRejectedInNonIcebergProject(t *testing.T) {
 	t.Parallel()
 	catalog := string(spec.Document())
 	for name, test := range map[string]struct {
@@ -155,7 +155,7 @@ func TestRerunSaysHowToUpdateACopy(t *testing.T) {
 	}
 }
 
-func TestOnlyCatalogsNeedIcebergsKeys(t *testing.T) {
+func TestOnlyCatalogsRequireIdempotencyKeys(t *testing.T) {
 	t.Parallel()
 	const advice = "use the spec of Iceberg 1.11.0"
 	keyless := strings.Replace(orders, "Idempotency-Key", "Request-Token", 1)
