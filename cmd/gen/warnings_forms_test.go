@@ -67,7 +67,7 @@ func TestPrintedOverlayDecodesEachFormSpelling(t *testing.T) {
 			files := map[string]string{"api.yaml": refundsSpec(bodyOf(mediaType, refundForm))}
 			before, after := applyPrintedOverlay(t, files, "); to get a struct, ")
 			if !strings.Contains(before, "Body []byte") {
-				t.Errorf("the body's Go type has changed:\n%s", before)
+				t.Errorf("want Body []byte without the overlay, got:\n%s", before)
 			}
 			if after != want {
 				t.Errorf("the overlay gives\n%s\nwant\n%s", after, want)
@@ -138,13 +138,13 @@ func TestPrintedOverlayForOtherForms(t *testing.T) {
 	}
 }
 
-func TestFormOutOfAnOverlaysReach(t *testing.T) {
+func TestFormWarningWhenOverlayCannotApply(t *testing.T) {
 	t.Parallel()
 	_, r := generateFrom(t, map[string]string{"api.yaml": refundsSpec("{$ref: body.yaml}"), "body.yaml": bodyOf(charsetForm, refundForm)})
 	expectWarning(t, r, "declare it only as "+formType+" in ", "body.yaml")
 }
 
-func TestFormsThatLoseNothingGetNoWarning(t *testing.T) {
+func TestNoWarningForLosslessForms(t *testing.T) {
 	t.Parallel()
 	expectWarning(t, reportOn(refundsSpec(bodyOf(charsetForm, "{}"))), "", "")
 	expectWarning(t, reportOn(refundsSpec(bodyOf(charsetForm, "{schema: {type: string}}"))), "", "")

@@ -127,7 +127,7 @@ func TestOrders(t *testing.T) {
 }
 
 // Protect runs before the authentication, which alone knows the customer and whether a token is still valid.
-func TestProtectKeepsCustomersApart(t *testing.T) {
+func TestProtectIsolatesCustomers(t *testing.T) {
 	t.Parallel()
 	for name, build := range map[string]func(*runtime.Guard, customers) http.Handler{
 		"generated handlers": func(g *runtime.Guard, known customers) http.Handler {
@@ -153,12 +153,12 @@ func TestProtectKeepsCustomersApart(t *testing.T) {
 	}
 }
 
-func TestProtectAloneIsRefused(t *testing.T) {
+func TestProtectPanicsIfCallersWouldShareKeys(t *testing.T) {
 	t.Parallel()
 	guard, _ := start(t)
 	defer func() {
 		if message := fmt.Sprint(recover()); !strings.Contains(message, "share the keys of createOrder") {
-			t.Errorf("the panic is %s", message)
+			t.Errorf("Protect panicked with %q, want a message about shared keys", message)
 		}
 	}()
 	runtime.Protect(http.NewServeMux(), guard, api.Operations...)

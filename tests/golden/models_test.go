@@ -17,12 +17,12 @@ import (
 	"github.com/onceberg/onceberg/generator/oapi"
 )
 
-var seeds = flag.Int("seeds", 20, "number of values for each schema in TestHeavyModelsLoseNothing; unions get five times as many")
+var seeds = flag.Int("seeds", 20, "number of values for each schema in TestHeavyModelsAreLossless; unions get five times as many")
 
-// TestHeavyModelsLoseNothing checks that version 2 of the models preserves seeded random values,
+// TestHeavyModelsAreLossless checks that version 2 of the models preserves seeded random values,
 // including unknown fields, through a handler, through encoding/json, and through Visit and FromX.
 // An independent validator must accept each value for the variant that Visit chooses.
-func TestHeavyModelsLoseNothing(t *testing.T) {
+func TestHeavyModelsAreLossless(t *testing.T) {
 	t.Parallel()
 	m := newModule(t)
 	analyses, packages := map[string]*generator.Analysis{}, map[string][]subject{}
@@ -76,10 +76,10 @@ func checkUnchanged(t *testing.T, h *harness, name string, text json.RawMessage)
 		Error string
 	}
 	if err := h.exchange(members{"type": name, "json": text}, &served); err != nil || served.Error != "" {
-		t.Fatalf("%s %s: %v %s", name, text, err, served.Error)
+		t.Fatalf("serving %s %s failed: harness error = %v, handler error = %q", name, text, err, served.Error)
 	}
 	if err := h.exchange(members{"type": name, "json": text, "inspect": true}, &inspected); err != nil || inspected.Error != "" {
-		t.Fatalf("%s %s: %v %s", name, text, err, inspected.Error)
+		t.Fatalf("inspecting %s %s failed: harness error = %v, inspection error = %q", name, text, err, inspected.Error)
 	}
 	results := map[string][]byte{"a handler": served.JSON, "encoding/json": inspected.JSON.JSON}
 	if inspected.JSON.Variant != "" {

@@ -33,7 +33,7 @@ func respond(h http.Handler, request string, headers ...string) *httptest.Respon
 	return w
 }
 
-func TestDefaultTypesOfErrors(t *testing.T) {
+func TestDefaultErrorTypes(t *testing.T) {
 	t.Parallel()
 	want := map[string]string{}
 	for errorType, operations := range map[string]string{
@@ -143,7 +143,7 @@ func TestPropertyInUpdatesAndRemovals(t *testing.T) {
 	}
 }
 
-func TestNamesThatNoPathCanHave(t *testing.T) {
+func TestUnaddressableNamesAreRejected(t *testing.T) {
 	t.Parallel()
 	var api generated.API
 	api.CreateNamespace, api.RegisterTable, api.RegisterView = accept, accept, accept
@@ -217,7 +217,7 @@ func TestHeaderWithTwoValues(t *testing.T) {
 	for _, headers := range [][]string{nil, {"Idempotency-Key", uuid.Must(uuid.NewV7()).String()}} {
 		w := respond(h, "DELETE /v1/namespaces/n", headers...)
 		if got := fmt.Sprint(w.Header()["Set-Cookie"], w.Header()["Link"]); got != "[middleware=0 a=1 b=2] [first second]" {
-			t.Errorf("with the headers %v: %s", headers, got)
+			t.Errorf("request with headers %v: Set-Cookie and Link = %s, want [middleware=0 a=1 b=2] [first second]", headers, got)
 		}
 	}
 }

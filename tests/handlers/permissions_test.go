@@ -25,7 +25,7 @@ import (
 	"github.com/onceberg/onceberg/store/memory"
 )
 
-func TestRuleIsThatOfTheManual(t *testing.T) {
+func TestAccessRuleMatchesManual(t *testing.T) {
 	t.Parallel()
 	page, _ := os.ReadFile("../../docs/tasks/authenticate.md")
 	source, _ := os.ReadFile("rule_of_manual_test.go")
@@ -241,7 +241,7 @@ func TestRuleForOneNamespace(t *testing.T) {
 	}
 }
 
-func TestFirstRequestOfNodeHasItsLevels(t *testing.T) {
+func TestNamespaceLevelsOnFirstRequest(t *testing.T) {
 	t.Parallel()
 	for name, setUp := range setups {
 		for _, request := range []string{"GET /v1/namespaces/a%2Eb", "HEAD /v1/p/namespaces/a%2Eb", "DELETE /v1/namespaces/a%2Eb", "GET /v1/namespaces?parent=a.b"} {
@@ -254,13 +254,13 @@ func TestFirstRequestOfNodeHasItsLevels(t *testing.T) {
 			}})
 			respond(setUp(recordingAPI("%2E", &used), guard), request)
 			if got := fmt.Sprintf("%q %q", checked, used); got != `[["a" "b"]] ["a\x1fb"]` {
-				t.Errorf("%s, %s: %s", name, request, got)
+				t.Errorf("%s, %s: authorized and used namespaces = %s, want the levels a and b in both", name, request, got)
 			}
 		}
 	}
 }
 
-func TestSeparatorThatNodeLearnsAfterTheCheck(t *testing.T) {
+func TestSeparatorLearnedAfterAuthorize(t *testing.T) {
 	t.Parallel()
 	var server http.Handler
 	var checked, used []string
@@ -275,12 +275,12 @@ func TestSeparatorThatNodeLearnsAfterTheCheck(t *testing.T) {
 	}}))
 	respond(server, "GET /v1/id-dot/namespaces/hr.pay")
 	if len(used) != 1 || used[0] != strings.Join(checked, "\x1f") {
-		t.Errorf("the rule has got %q, and the function %q", checked, used)
+		t.Errorf("Authorize saw %q and the function received %q, want the same namespace", checked, used)
 	}
 }
 
 // The handlers of an existing server split a namespace themselves, so the guard must assume nothing.
-func TestLevelsInExistingServer(t *testing.T) {
+func TestNamespaceLevelsInExistingServer(t *testing.T) {
 	t.Parallel()
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /api/v1/config", func(w http.ResponseWriter, r *http.Request) {
@@ -323,12 +323,12 @@ func TestGeneratedHandlersNeedNoConfigForTheDefaultSeparator(t *testing.T) {
 		api.GetConfig = configOfTenants
 		respond(setups[name](api, newGuard(t, runtime.Config{Authorize: protectHR})), "GET /v1/id-plain/namespaces/raw__x")
 		if !slices.Equal(used, []string{"raw__x"}) {
-			t.Errorf("%s: the function has got %q", name, used)
+			t.Errorf("%s: the function received %q, want [raw__x]", name, used)
 		}
 	}
 }
 
-func TestWarningAboutSeparator(t *testing.T) {
+func TestSeparatorWarning(t *testing.T) {
 	t.Parallel()
 	allow := func(context.Context, *runtime.Request) error { return nil }
 	warning := regexp.MustCompile(`level=WARN .*namespace-separator.*NamespaceLevels`)

@@ -85,8 +85,9 @@ func disconnectScenarios(e *entry) []scenario {
 // transaction middleware runs behind the guard.
 func (r row) isRecommended() bool { return !r.entry.isInside && r.backend.tx.side != beforeGuard }
 
-// TestSlowIsNotBroken checks that latency alone has no effect that an application can observe.
-func TestSlowIsNotBroken(t *testing.T) {
+// TestLatencyAloneHasNoEffect checks that latency alone has no effect that an application can
+// observe.
+func TestLatencyAloneHasNoEffect(t *testing.T) {
 	remote := withLatency(farthest, "-farthest", entries, mountEntries, transactionEntries)
 	for _, s := range setups {
 		for i, r := range where(family{entries: remote}.rows(s), row.isRecommended) {
@@ -115,13 +116,13 @@ func (r row) checkWithoutFault(t *testing.T) {
 		got := ours.run(s)
 		want := control.run(s)
 		if !got.isCleanSuccess() || got.last.status != want.last.status {
-			t.Errorf("%v: status %d and harm %v; the control has the status %d", s, got.last.status, got.harm, want.last.status)
+			t.Errorf("%v: got status %d and harm %v, want a clean success with the control's status %d", s, got.last.status, got.harm, want.last.status)
 		}
 		if got.counts[handlerRuns] != 1 || got.logins != 1 {
-			t.Errorf("%v: the mutation has passed the authentication %d times, and the handler %d times", s, got.logins, got.counts[handlerRuns])
+			t.Errorf("%v: authentication ran %d times and the handler %d times, want once each", s, got.logins, got.counts[handlerRuns])
 		}
 		if len(got.warnings) > 0 {
-			t.Errorf("%v: the guard warns: %q", s, got.warnings)
+			t.Errorf("%v: the guard logged warnings %q, want none", s, got.warnings)
 		}
 	}
 }

@@ -41,7 +41,7 @@ func TestHandlerHasNoDeadlineWhileClientWaits(t *testing.T) {
 	})
 }
 
-func TestHandlerEndsAfterClientHasLeft(t *testing.T) {
+func TestHandlerTimesOutAfterClientDisconnects(t *testing.T) {
 	forEachServer(t, runtime.Config{}, func(t *testing.T, wrap wrapper) {
 		server := wrap(func(_ http.ResponseWriter, r *http.Request) error {
 			if r.Method == http.MethodDelete {
@@ -61,7 +61,7 @@ func TestHandlerEndsAfterClientHasLeft(t *testing.T) {
 			}
 			wantError(t, send(impatient, purge, key), 500, runtime.TypeStateUnknown)
 			if got := time.Since(start); got != want {
-				t.Errorf("key %q: the handler has run for %v, want %v", key, got, want)
+				t.Errorf("key %q: the handler ran for %v, want %v", key, got, want)
 			}
 		}
 	})

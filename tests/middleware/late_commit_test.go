@@ -56,7 +56,7 @@ func aliceCommits(key string) *http.Request {
 }
 
 // The first attempt stalls behind the authentication. Its token expires, and another node refuses its retry.
-func TestLateCommitDoesNotRunAfterItsRetryWasRefused(t *testing.T) {
+func TestLateCommitDoesNotRunAfterRejectedRetry(t *testing.T) {
 	forEachCheck(t, func(t *testing.T, duration time.Duration, build serverBuilder) {
 		records, catalog, key := newRecords(t), &stubCatalog{}, newKey()
 		var isExpired atomic.Bool
@@ -71,14 +71,14 @@ func TestLateCommitDoesNotRunAfterItsRetryWasRefused(t *testing.T) {
 			<-time.After(time.Second)
 			isExpired.Store(true)
 			if got := serve(other, aliceCommits(key)); got.Code != http.StatusUnauthorized {
-				t.Errorf("the retry got %d", got.Code)
+				t.Errorf("retry returned %d, want 401", got.Code)
 			}
 			return 0
 		})
 		first := build(loggedGuard(t, records, io.Discard), func(next http.Handler) http.Handler { return check(stall(next)) }, catalog)
 
 		if got := serve(first, aliceCommits(key)); got.Code != 503 || catalog.mutations.Load() != 0 {
-			t.Errorf("the late commit got %d after %d runs", got.Code, catalog.mutations.Load())
+			t.Errorf("late commit returned %d after %d runs, want 503 after 0", got.Code, catalog.mutations.Load())
 		}
 		if record, _ := records.Load(t.Context(), key); record != nil {
 			t.Errorf("the key is still reserved")
@@ -86,19 +86,19 @@ func TestLateCommitDoesNotRunAfterItsRetryWasRefused(t *testing.T) {
 	})
 }
 
-func TestSlowAuthenticationStopsNoCommit(t *testing.T) {
+func TestSlowAuthenticationDoesNotBlockCommits(t *testing.T) {
 	forEachCheck(t, func(t *testing.T, duration time.Duration, build serverBuilder) {
 		catalog := &stubCatalog{}
 		server := build(loggedGuard(t, nil, io.Discard), remoteCheck(duration, acceptAll), catalog)
 		for run := range int32(2) {
 			if got := serve(server, aliceCommits(newKey())); got.Code != 200 || catalog.mutations.Load() != run+1 {
-				t.Errorf("got %d after %d runs", got.Code, catalog.mutations.Load())
+				t.Errorf("commit returned %d after %d runs, want 200 after %d", got.Code, catalog.mutations.Load(), run+1)
 			}
 		}
 	})
 }
 
-func TestLateCommitNeedsACheckWithAResult(t *testing.T) {
+func TestLateCommitRequiresConclusiveAuthCheck(t *testing.T) {
 	for _, status := range []int{0, 200, 204, 302, 400, 404, 408, 429, 500, 504} { // 0 is no response
 		synctest.Test(t, func(t *testing.T) {
 			catalog := &stubCatalog{}
@@ -114,13 +114,13 @@ func TestLateCommitNeedsACheckWithAResult(t *testing.T) {
 			}, catalog)
 			send(server, "GET "+tableURL, "") // each client loads the table first
 			if got := serve(server, aliceCommits(newKey())); got.Code != 503 || catalog.mutations.Load() != 0 {
-				t.Errorf("after a check with %d, the commit got %d after %d runs", status, got.Code, catalog.mutations.Load())
+				t.Errorf("after the check returned %d, the commit returned %d after %d runs, want 503 after 0", status, got.Code, catalog.mutations.Load())
 			}
 		})
 	}
 }
 
-func TestTimeoutOfAuthorizeLetsNoLateCommitRun(t *testing.T) {
+func TestAuthorizeTimeoutBlocksLateCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var calls atomic.Int32
 		guard := guardOn(t, newRecords(t), runtime.Config{Authorize: func(ctx context.Context, _ *runtime.Request) error {
@@ -133,13 +133,13 @@ func TestTimeoutOfAuthorizeLetsNoLateCommitRun(t *testing.T) {
 		catalog := &stubCatalog{}
 		server := aroundMux(guard, remoteCheck(time.Second, acceptAll), catalog)
 		if got := serve(server, aliceCommits(newKey())); got.Code != 503 || catalog.mutations.Load() != 0 {
-			t.Errorf("got %d after %d runs", got.Code, catalog.mutations.Load())
+			t.Errorf("commit returned %d after %d runs, want 503 after 0", got.Code, catalog.mutations.Load())
 		}
 	})
 }
 
 // After a stall of the database, each waiting commit is late, and its check finds no free connection.
-func TestLateCommitsPassAFullPool(t *testing.T) {
+func TestLateCommitsSucceedWithExhaustedPool(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		catalog, pool, start := &stubCatalog{}, make(chan struct{}, 1), time.Now()
 		server := onGroup(loggedGuard(t, nil, io.Discard), withConnection(pool, anyRequest), catalog)
@@ -149,19 +149,19 @@ func TestLateCommitsPassAFullPool(t *testing.T) {
 		for range 20 {
 			writers.Go(func() {
 				if got := serve(server, aliceCommits(newKey())); got.Code != 200 {
-					t.Errorf("got %d %s", got.Code, got.Body)
+					t.Errorf("commit returned %d %s, want 200", got.Code, got.Body)
 				}
 			})
 		}
 		writers.Wait()
 		if runs := catalog.mutations.Load(); runs != 20 || time.Since(start) > 4*time.Second { // only one check waits
-			t.Errorf("%d runs in %v", runs, time.Since(start))
+			t.Errorf("%d commits ran in %v, want 20 within 4s", runs, time.Since(start))
 		}
 	})
 }
 
 // The request ends during the authentication, because its client leaves or a middleware's own deadline passes.
-func TestSilentAuthenticationIsNoSuccess(t *testing.T) {
+func TestAbortedAuthenticationIsNotTreatedAsSuccess(t *testing.T) {
 	withDeadline := func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			ctx, cancel := context.WithTimeout(r.Context(), 100*time.Millisecond)
@@ -176,13 +176,13 @@ func TestSilentAuthenticationIsNoSuccess(t *testing.T) {
 		serve(withDeadline(build(loggedGuard(t, nil, &log), check, &stubCatalog{})), aliceCommits(newKey()))
 		serve(build(loggedGuard(t, nil, &log), limitedCheck, &stubCatalog{}), aliceCommits(newKey()))
 		if log.Len() > 0 {
-			t.Errorf("the log has %s", &log)
+			t.Errorf("log = %s, want it empty", &log)
 		}
 	})
 }
 
 // A middleware runs its transaction again after the 503 with which the commit makes way.
-func TestLateCommitBehindARepeatingMiddleware(t *testing.T) {
+func TestLateCommitBehindRetryingMiddleware(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		catalog := &stubCatalog{}
 		server := aroundMux(loggedGuard(t, nil, io.Discard), func(next http.Handler) http.Handler {
@@ -197,7 +197,7 @@ func TestLateCommitBehindARepeatingMiddleware(t *testing.T) {
 			}))
 		}, catalog)
 		if got := serve(server, aliceCommits(newKey())); got.Code != 200 || catalog.mutations.Load() != 1 {
-			t.Errorf("got %d after %d runs", got.Code, catalog.mutations.Load())
+			t.Errorf("commit returned %d after %d runs, want 200 after 1", got.Code, catalog.mutations.Load())
 		}
 	})
 }
@@ -216,13 +216,13 @@ func TestLateCommitDoesNotWaitForItsDuplicates(t *testing.T) {
 		got := serve(server, aliceCommits(key))
 		retries.Wait()
 		if got.Code != 200 || catalog.mutations.Load() != 1 {
-			t.Errorf("got %d after %d runs", got.Code, catalog.mutations.Load())
+			t.Errorf("commit returned %d after %d runs, want 200 after 1", got.Code, catalog.mutations.Load())
 		}
 	})
 }
 
 // The authentication accepts a used token in the guard's reads, but not in a second pass of the request.
-func TestRetryOfLateCommitWithOneTimeTokens(t *testing.T) {
+func TestLateCommitRetryWithSingleUseTokens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var used sync.Map
 		catalog, key := &stubCatalog{}, newKey()
@@ -241,7 +241,7 @@ func TestRetryOfLateCommitWithOneTimeTokens(t *testing.T) {
 }
 
 // A simple middleware for gzip turns silence into a 200 with a compressed empty body.
-func TestCompressedSilenceIsNoSuccess(t *testing.T) {
+func TestEmptyGzipResponseIsNotTreatedAsSuccess(t *testing.T) {
 	for _, runsHandler := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			var log strings.Builder
@@ -256,10 +256,10 @@ func TestCompressedSilenceIsNoSuccess(t *testing.T) {
 				})
 			}, &stubCatalog{}), aliceCommits(key))
 			if record, _ := records.Load(t.Context(), key); record != nil && record.Final() {
-				t.Errorf("the record has the status %d", record.Outcome.Status)
+				t.Errorf("the record was finalized with status %d, want no stored outcome", record.Outcome.Status)
 			}
 			if strings.Contains(log.String(), "without the guard") {
-				t.Errorf("the log has %s", &log)
+				t.Errorf("log = %s, want no warning about an unguarded route", &log)
 			}
 		})
 	}

@@ -42,7 +42,7 @@ func withReads(op *runtime.Operation, paths ...string) []*runtime.Operation {
 	return operations
 }
 
-func TestNearestReadChecksTheRights(t *testing.T) {
+func TestReplayIsAuthorizedByNearestRead(t *testing.T) {
 	const (
 		list, listURL   = "/v1/{prefix}/namespaces", "/v1/p/namespaces"
 		table, tableURL = list + "/{namespace}/tables/{table}", listURL + "/a%1Fb/tables/t%20t"
@@ -94,7 +94,7 @@ func TestNearestReadChecksTheRights(t *testing.T) {
 					wantResponse(t, send(server, c.request, key), 200, `{"data":"private"}`, false)
 					wantResponse(t, send(server, c.request, key), 200, `{"data":"private"}`, true)
 					if got := slices.DeleteFunc(object.seen, func(path string) bool { return path == c.unimplemented }); !slices.Equal(got, []string{c.read}) {
-						t.Errorf("the guard has read %q, want %s", got, c.read)
+						t.Errorf("the guard sent subrequests to %q, want only %s", got, c.read)
 					}
 					for _, status := range []int{http.StatusForbidden, http.StatusBadRequest, http.StatusConflict} {
 						object.reads[c.read] = status
@@ -109,7 +109,7 @@ func TestNearestReadChecksTheRights(t *testing.T) {
 }
 
 // The application gives the guard only its own operation, and serves loadTable with its own code.
-func TestRightsAreCheckedWithIcebergsLoads(t *testing.T) {
+func TestReplayIsAuthorizedByIcebergLoad(t *testing.T) {
 	const table, url = "/v1/{prefix}/namespaces/{namespace}/tables/{table}", "/v1/p/namespaces/n/tables/t"
 	reconcile := func(context.Context, *runtime.Request) (runtime.ReconcileResult, any, error) {
 		return runtime.ReconcileApplied, map[string]string{"data": "private"}, nil
@@ -128,20 +128,20 @@ func TestRightsAreCheckedWithIcebergsLoads(t *testing.T) {
 			object.reads = map[string]int{url: http.StatusForbidden}
 			wantError(t, send(server, "PUT "+url, key), 500, runtime.TypeStateUnknown)
 			if object.reads = nil; !strings.Contains(send(server, "PUT "+url, key).Body.String(), "private") {
-				t.Errorf("after status %d, a caller with the right gets no data", status)
+				t.Errorf("after status %d, the replay to an authorized caller did not contain the data", status)
 			}
 		})
 	}
 }
 
 // Many clients may add an object, but not list all.
-func TestOtherAPIsReadNoList(t *testing.T) {
+func TestNonIcebergReplayDoesNotRequireListAccess(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		operations, object, key := withReads(shopOperations("POST", "/orders")[0], "/orders"), &guardedObject{}, newKey()
 		server := guardPositions["generated"](guardOn(t, newRecords(t), runtime.Config{}), operations, object.serve)
 		send(server, "POST /orders", key)
 		if wantResponse(t, send(server, "POST /orders", key), 200, privateData, true); object.seen != nil {
-			t.Errorf("the guard has read %q", object.seen)
+			t.Errorf("the guard sent subrequests to %q, want none", object.seen)
 		}
 	})
 }

@@ -23,7 +23,7 @@ func unlessRevoked(isRevoked *bool) echo4.MiddlewareFunc {
 }
 
 // A group authenticates behind the guard, and that guard does not serve loadTable.
-func TestRevokedTokenGetsNoReplayIfTheGuardSkipsTheRead(t *testing.T) {
+func TestNoReplayForRevokedTokenWithoutSubrequest(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		for name, protect := range map[string]func(*echo4.Echo, *runtime.Guard){
@@ -38,7 +38,7 @@ func TestRevokedTokenGetsNoReplayIfTheGuardSkipsTheRead(t *testing.T) {
 			protect(e, guardOn(t, newRecords(t), runtime.Config{}))
 			send(e, "GET /v1/config", "")
 			if got := send(e, updateTable, key, "Authorization", "alice"); got.Code != 200 {
-				t.Fatalf("%s: the first request got %d", name, got.Code)
+				t.Fatalf("%s: first request returned %d, want 200", name, got.Code)
 			}
 			isRevoked = true
 			wantError(t, send(e, updateTable, key, "Authorization", "alice"), 500, runtime.TypeStateUnknown)
@@ -60,7 +60,7 @@ func TestProtectTakesOverForSecondGroup(t *testing.T) {
 		send(e, commit, newKey())
 		send(e, commit, key)
 		if got := send(e, commit, key); got.Header().Get("Idempotency-Replayed") != "true" || !strings.Contains(log.String(), "add Middleware to all routes") {
-			t.Errorf("got %d %v, log: %s", got.Code, got.Header(), &log)
+			t.Errorf("retry returned %d %v, want a replay and logged advice to add Middleware; log: %s", got.Code, got.Header(), &log)
 		}
 		isRevoked = true
 		wantError(t, send(e, commit, key), 500, runtime.TypeStateUnknown)
@@ -76,7 +76,7 @@ func TestProtectStaysOutsideIfMiddlewareGetsNewContext(t *testing.T) {
 		server := runtime.Protect(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { inner.ServeHTTP(w, r.WithContext(t.Context())) }), guard)
 		for range 3 {
 			if got := send(server, updateTable, newKey()); got.Code != 200 {
-				t.Errorf("got %d %s", got.Code, got.Body)
+				t.Errorf("commit returned %d %s, want 200", got.Code, got.Body)
 			}
 		}
 	})
@@ -114,13 +114,13 @@ func TestRepeatedCommitIsFoundBehindDecompress(t *testing.T) {
 		e.GET("/v1/*", func(c echo4.Context) error { return c.String(200, tableWithFirstAppend) })
 		e.POST("/v1/*", func(c echo4.Context) error { return c.NoContent(409) })
 		if got := serve(e, newRequest(updateTable, "", gzipped([]byte(firstAppend)), "Content-Encoding", "gzip")); got.Code != 200 {
-			t.Errorf("the repetition of an applied commit got %d %s", got.Code, got.Body)
+			t.Errorf("retry of an applied commit returned %d %s, want 200", got.Code, got.Body)
 		}
 	})
 }
 
 // A middleware before the guard prepares a value for each route, so the handler of a read that skips it panics.
-func TestReadPassesMiddlewaresIfItsHandlerPanics(t *testing.T) {
+func TestSubrequestFallsBackToMiddlewareAfterPanic(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		e, key := echo4.New(), newKey()
@@ -142,7 +142,7 @@ func TestReadPassesMiddlewaresIfItsHandlerPanics(t *testing.T) {
 }
 
 // Anybody can read the table, but a commit needs a login.
-func TestRedirectedCommitGetsNoSuccess(t *testing.T) {
+func TestRedirectedCommitIsNotReportedAsSuccess(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		needsLogin := checkWith(func(r *http.Request) int { return map[string]int{"POST": http.StatusFound}[r.Method] })

@@ -18,7 +18,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/echov4"
 )
 
-func TestRefusedCallerGetsNoReplay(t *testing.T) {
+func TestNoReplayForRejectedCaller(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		for _, p := range positions {
@@ -36,19 +36,19 @@ func TestRefusedCallerGetsNoReplay(t *testing.T) {
 				key, isRetry := newKey(), false
 				server := p.build(guardOn(t, newRecords(t), runtime.Config{}), checkWith(func(r *http.Request) int { return c.refusal(r, isRetry) }), &stubCatalog{})
 				if got := send(server, updateTable, key, c.first...); got.Code != 200 {
-					t.Fatalf("%s, %s: the first request got %d", p.name, name, got.Code)
+					t.Fatalf("%s, %s: first request returned %d, want 200", p.name, name, got.Code)
 				}
 				isRetry = true
 				got := send(server, updateTable, key, c.retry...)
 				if wantError(t, got, 500, runtime.TypeStateUnknown); strings.Contains(got.Body.String(), "private") {
-					t.Errorf("%s, %s: got %s", p.name, name, got.Body)
+					t.Errorf("%s, %s: retry returned %s, want no private data", p.name, name, got.Body)
 				}
 			}
 		}
 	})
 }
 
-func TestKeyBelongsToTenant(t *testing.T) {
+func TestKeyIsBoundToTenant(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		for _, c := range []struct {
@@ -79,7 +79,7 @@ func TestKeyBelongsToTenant(t *testing.T) {
 		cfg := runtime.Config{TenantHeaders: []string{"X-Organization"}}
 		cfg.TenantHeaders[0] += ": a"
 		if _, err := runtime.NewGuard(nil, cfg); err == nil || !strings.Contains(err.Error(), "TenantHeaders") {
-			t.Errorf("an invalid name gives %v", err)
+			t.Errorf("NewGuard with an invalid header name: error = %v, want it to name TenantHeaders", err)
 		}
 	})
 }
@@ -88,7 +88,7 @@ const tableWithFirstAppend = `{"metadata":{"format-version":2,"table-uuid":"a","
 	`"snapshots":[{"snapshot-id":7,"sequence-number":1}]},"metadata-location":"m.json"}`
 
 // Bob can read the table, so he can write a commit that it already has.
-func TestReaderGetsNoSuccessForCommit(t *testing.T) {
+func TestReadOnlyCallerCannotConfirmCommit(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		readOnly := checkWith(func(r *http.Request) int { return map[string]int{"POST": http.StatusForbidden}[r.Method] })
@@ -106,7 +106,7 @@ func TestReaderGetsNoSuccessForCommit(t *testing.T) {
 }
 
 // The functions check the rights themselves, so only a read can show that the caller has lost them.
-func TestOperationWithoutRuleNeedsAcceptedFirstCaller(t *testing.T) {
+func TestReplayWithoutRuleRequiresAuthorizedOriginalCaller(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		op := &runtime.Operation{
@@ -153,7 +153,7 @@ func TestProtectCoversOperationsWithoutFunction(t *testing.T) {
 			key := newKey()
 			send(server, request, key)
 			if got := send(server, request, key); got.Code != 200 || got.Header().Get("Idempotency-Replayed") != "true" {
-				t.Errorf("%s: the retry got %d %v", request, got.Code, got.Header())
+				t.Errorf("%s: retry returned %d %v, want a replayed 200", request, got.Code, got.Header())
 			}
 		}
 	})

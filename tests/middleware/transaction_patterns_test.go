@@ -38,14 +38,14 @@ func TestPanicReachesMiddleware(t *testing.T) {
 			code := 0
 			text := panicOf(func() { code = send(h, updateTable, k).Code })
 			if c.commits != 0 || (code == 500) != (value == "halfway") {
-				t.Errorf("key %v, panic with %v: %d commits, status %d, panic %q", key, value, c.commits, code, text)
+				t.Errorf("key %v, panic with %v: got %d commits, status %d and panic %q; want no commits, and a 500 only for halfway", key, value, c.commits, code, text)
 			}
 		})
 	}
 }
 
 // The middleware runs the transaction again after a serialization failure.
-func TestMiddlewareRepeatsItsTransaction(t *testing.T) {
+func TestMiddlewareRetriesTransaction(t *testing.T) {
 	t.Parallel()
 	for _, mode := range []string{"key", "keyless, then a refusal"} {
 		synctest.Test(t, func(t *testing.T) {
@@ -80,7 +80,8 @@ func TestMiddlewareRepeatsItsTransaction(t *testing.T) {
 			}
 			got := serve(e, newRequest(updateTable, key, []byte(firstAppend)))
 			if got.Code != want || c.commits != commits {
-				t.Errorf("%s: got %d after %v, %d runs, %d commits: %.150s", mode, got.Code, time.Since(start), c.runs, c.commits, got.Body)
+				t.Errorf("%s: commit returned %d after %v, %d runs and %d commits, want %d and %d commits; body: %.150s",
+					mode, got.Code, time.Since(start), c.runs, c.commits, want, commits, got.Body)
 			}
 		})
 	}
@@ -163,13 +164,13 @@ func TestSlowCommitBehindTimeoutRunsOnce(t *testing.T) {
 			d.mu.Lock()
 			defer d.mu.Unlock()
 			if d.runs != 1 || d.commits != 1 {
-				t.Errorf("%s: %d, %d: %d runs, %d commits", request, first.Code, retry.Code, d.runs, d.commits)
+				t.Errorf("%s returned %d, then %d, after %d runs and %d commits; want 1 run and 1 commit", request, first.Code, retry.Code, d.runs, d.commits)
 			}
 		})
 	}
 }
 
-func TestRefusedReadDoesNotUseOpenTransaction(t *testing.T) {
+func TestRejectedSubrequestDoesNotUseOpenTransaction(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		d, key, start := &slowDatabase{table: emptyTable, failsCommit: true}, newKey(), time.Now()
@@ -178,13 +179,13 @@ func TestRefusedReadDoesNotUseOpenTransaction(t *testing.T) {
 		serve(s, newRequest(updateTable, key, []byte(firstAppend)))
 		<-time.After(time.Minute)
 		if got := serve(s, newRequest(updateTable, key, []byte(firstAppend))); got.Code != 500 {
-			t.Errorf("no commit succeeds, but the retry got %d %v", got.Code, got.Header())
+			t.Errorf("retry returned %d %v, want 500 because no commit succeeded", got.Code, got.Header())
 		}
 	})
 }
 
 // The middleware sets Content-Encoding before the handler.
-func TestErrorIsReplayedBehindEarlyContentCoding(t *testing.T) {
+func TestErrorIsReplayedWithPresetContentEncoding(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		e := echo.New()
@@ -207,13 +208,13 @@ func TestErrorIsReplayedBehindEarlyContentCoding(t *testing.T) {
 		key := newKey()
 		first, retry := send(e, "POST /v1/namespaces", key), send(e, "POST /v1/namespaces", key)
 		if retry.Code != first.Code || retry.Body.String() != first.Body.String() {
-			t.Errorf("%d %s, then %d %s", first.Code, first.Body, retry.Code, retry.Body)
+			t.Errorf("first request returned %d %s and the retry %d %s, want identical responses", first.Code, first.Body, retry.Code, retry.Body)
 		}
 	})
 }
 
 // The middleware commits when the response begins, and panics if that fails.
-func TestPanicWhileResponsePassesFreesKey(t *testing.T) {
+func TestPanicDuringResponseWriteReleasesKey(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		e, n := echo.New(), 0
@@ -237,13 +238,13 @@ func TestPanicWhileResponsePassesFreesKey(t *testing.T) {
 		key := newKey()
 		panicOf(func() { serve(e, newRequest(updateTable, key, []byte(firstAppend))) })
 		if got := serve(e, newRequest(updateTable, key, []byte(firstAppend))); got.Code != 200 {
-			t.Errorf("the retry got %d %.120s", got.Code, got.Body)
+			t.Errorf("retry returned %d %.120s, want 200", got.Code, got.Body)
 		}
 	})
 }
 
 // The middleware is behind the guard, and does not buffer the response. So the handler has written its success when the commit fails.
-func TestFailedCommitBehindGuardIsNoSuccess(t *testing.T) {
+func TestFailedInnerCommitIsNotStoredAsSuccess(t *testing.T) {
 	t.Parallel()
 	for name, build := range map[string]func(*runtime.Guard, *stagingCatalog) http.Handler{
 		"echo4": func(guard *runtime.Guard, c *stagingCatalog) http.Handler {
@@ -278,7 +279,8 @@ func TestFailedCommitBehindGuardIsNoSuccess(t *testing.T) {
 				c.beforeCommit = nil
 				for _, replayed := range []string{"", "true"} {
 					if got := send(h, request, key); got.Code > 204 || got.Header().Get("Idempotency-Replayed") != replayed || c.commits != 1 {
-						t.Errorf("%s, %s: the retry got %d %v after %d commits", name, request, got.Code, got.Header(), c.commits)
+						t.Errorf("%s, %s: retry returned %d %v after %d commits, want success with Idempotency-Replayed %q after 1",
+							name, request, got.Code, got.Header(), c.commits, replayed)
 					}
 				}
 			})
@@ -287,7 +289,7 @@ func TestFailedCommitBehindGuardIsNoSuccess(t *testing.T) {
 }
 
 // Echo returns an error if a handler gives a 204 a body. That is no failure of the request.
-func TestBodyOf204IsNoFailure(t *testing.T) {
+func TestBodyOn204IsNotAFailure(t *testing.T) {
 	t.Parallel()
 	e, key := echo.New(), newKey()
 	echov4.Protect(e, guardOn(t, newRecords(t), runtime.Config{}))

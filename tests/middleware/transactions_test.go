@@ -118,7 +118,7 @@ func respondWith(status int) func(http.ResponseWriter) {
 const emptyTable = `{"metadata":{"format-version":2,"table-uuid":"a","last-sequence-number":0,"last-updated-ms":1},"metadata-location":"0.json"}`
 
 // A middleware before the guard commits the handler's change, and that commit fails once.
-func TestSuccessIsStoredAfterCommitOfMiddleware(t *testing.T) {
+func TestSuccessIsStoredAfterMiddlewareCommits(t *testing.T) {
 	t.Parallel()
 	const wantsUnknown, wantsPanic = -1, 0
 	for name, server := range map[string]struct {
@@ -140,7 +140,7 @@ func TestSuccessIsStoredAfterCommitOfMiddleware(t *testing.T) {
 					var first *httptest.ResponseRecorder
 					switch text := panicOf(func() { first = send(h, request, key) }); {
 					case (first == nil) != (server.first == wantsPanic):
-						t.Fatalf("panic: %s", text)
+						t.Fatalf("first request: panic = %q, want a panic = %t", text, server.first == wantsPanic)
 					case server.first == wantsUnknown:
 						wantError(t, first, 500, runtime.TypeStateUnknown)
 					case first != nil:
@@ -149,7 +149,8 @@ func TestSuccessIsStoredAfterCommitOfMiddleware(t *testing.T) {
 					c.beforeCommit = nil
 					for _, replayed := range []string{"", "true"} {
 						if got := send(h, request, key); got.Code > 204 || got.Header().Get("Idempotency-Replayed") != replayed || c.commits != 1 || c.runs != 2 {
-							t.Errorf("the retry got %d %v after %d runs and %d commits", got.Code, got.Header(), c.runs, c.commits)
+							t.Errorf("retry returned %d %v after %d runs and %d commits, want success with Idempotency-Replayed %q after 2 runs and 1 commit",
+								got.Code, got.Header(), c.runs, c.commits, replayed)
 						}
 					}
 				})
@@ -159,7 +160,7 @@ func TestSuccessIsStoredAfterCommitOfMiddleware(t *testing.T) {
 }
 
 // The handler has succeeded, but its middleware has not committed yet.
-func TestDuplicateWaitsForCommitOfMiddleware(t *testing.T) {
+func TestDuplicateWaitsForMiddlewareCommit(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		guard, key, commit := guardOn(t, newRecords(t), runtime.Config{}), newKey(), make(chan struct{})
@@ -175,7 +176,7 @@ func TestDuplicateWaitsForCommitOfMiddleware(t *testing.T) {
 		wantError(t, send(server, updateTable, key), 503, runtime.TypeInProgress)
 		close(commit)
 		if status, retry := <-first, send(server, updateTable, key); status != 200 || retry.Header().Get("Idempotency-Replayed") != "true" {
-			t.Errorf("got %d, and then %d %v", status, retry.Code, retry.Header())
+			t.Errorf("first request returned %d and the retry %d %v, want 200 and a replay", status, retry.Code, retry.Header())
 		}
 	})
 }
@@ -184,24 +185,24 @@ func TestDuplicateWaitsForCommitOfMiddleware(t *testing.T) {
 const echoFailure = `{"message":"Internal Server Error"}`
 
 // The guard's read sees the change of a failed handler, but the middleware then rolls it back.
-func TestChangeThatIsRolledBackIsNoSuccess(t *testing.T) {
+func TestRolledBackChangeIsNotReportedAsSuccess(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const register = `{"name":"t","metadata-location":"m.json","overwrite":true}`
 		c := &stagingCatalog{committed: emptyTable, afterChange: func() error { return io.ErrClosedPipe }}
 		h, key := withBody(transactingEcho4(guardOn(t, newRecords(t), runtime.Config{ConsistentReads: true}), c), register), newKey()
 		if got := send(h, "POST /v1/namespaces/n/register", key); got.Code != 500 || !strings.Contains(got.Body.String(), echoFailure) || c.commits != 0 {
-			t.Fatalf("got %d %s after %d commits", got.Code, got.Body, c.commits)
+			t.Fatalf("register returned %d %s after %d commits, want Echo's 500 after 0", got.Code, got.Body, c.commits)
 		}
 		c.afterChange = nil
 		if got := send(h, "POST /v1/namespaces/n/register", key); got.Code != 200 || c.commits != 1 {
-			t.Errorf("the retry got %d %s after %d commits", got.Code, got.Body, c.commits)
+			t.Errorf("retry returned %d %s after %d commits, want 200 after 1", got.Code, got.Body, c.commits)
 		}
 	})
 }
 
 // The guard writes the response after a panic. The middleware must still roll back, also in a second run.
-func TestMiddlewareGetsFailureThatTheGuardHasReplaced(t *testing.T) {
+func TestMiddlewareSeesFailureWhenGuardOverridesResponse(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		for _, build := range []func(*runtime.Guard, *stagingCatalog) http.Handler{transactingEcho4, transactingEcho5} {
@@ -228,7 +229,7 @@ func TestMiddlewareGetsFailureThatTheGuardHasReplaced(t *testing.T) {
 }
 
 // DuckDB sends no key. The guard remembers its commits, and must not remember one that was rolled back.
-func TestCommitThatIsRolledBackIsNotRemembered(t *testing.T) {
+func TestRolledBackCommitIsNotRemembered(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := &stagingCatalog{committed: emptyTable, beforeCommit: func() error { return io.ErrClosedPipe }}

@@ -60,7 +60,7 @@ func (a *loggedApp) on5() http.Handler {
 	return e
 }
 
-func TestAccessLogHasTheStatusOfTheClient(t *testing.T) {
+func TestAccessLogMatchesResponseStatus(t *testing.T) {
 	t.Parallel()
 	guard, _ := newGuard(t)
 	dropNote := &runtime.Operation{ID: "dropNote", Method: http.MethodDelete, Path: "/v1/namespaces/{id}"}
@@ -85,8 +85,8 @@ func TestAccessLogHasTheStatusOfTheClient(t *testing.T) {
 							want = http.StatusNotFound
 						}
 						if a.logged != want {
-							t.Errorf("%s, Echo %d, %s, HandleError %t, %s: the client gets %d, and the log has %d",
-								api, echoVersion, place, handlesError, request, status, a.logged)
+							t.Errorf("%s, Echo %d, %s, HandleError %t, %s: returned %d and logged %d, want %d in the log",
+								api, echoVersion, place, handlesError, request, status, a.logged, want)
 						}
 					}
 				}
@@ -95,12 +95,12 @@ func TestAccessLogHasTheStatusOfTheClient(t *testing.T) {
 	}
 }
 
-func TestMiddlewareStillServesPathsBesideTheAPI(t *testing.T) {
+func TestMiddlewareStillServesNonAPIPaths(t *testing.T) {
 	t.Parallel()
 	e := echo4.New()
 	e.Use(middleware4.StaticWithConfig(middleware4.StaticConfig{HTML5: true, Filesystem: http.FS(fstest.MapFS{"index.html": {Data: []byte("start page")}})}))
 	generated.Register(e, generated.API{}, nil)
 	if got := (version{}).send(e, "GET /ui/tables"); got.Body.String() != "start page" {
-		t.Errorf("got %d %s", got.Code, got.Body)
+		t.Errorf("GET /ui/tables returned %d %s, want the start page", got.Code, got.Body)
 	}
 }

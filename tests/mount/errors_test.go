@@ -52,7 +52,7 @@ func writes(status int, contentType, body string) check {
 
 func returns(err error) check { return func(step) (bool, error) { return true, err } }
 
-func TestErrorsOfMiddlewaresHaveIcebergsForm(t *testing.T) {
+func TestMiddlewareErrorsUseIcebergFormat(t *testing.T) {
 	forEach(t, versions, func(t *testing.T, v version) {
 		guard, _ := newGuard(t)
 		for _, test := range []struct {
@@ -96,7 +96,7 @@ func TestErrorHandlerThatRespondsWith200(t *testing.T) {
 			for habits := range 4 {
 				a := app{api: &generated.API{}, auth: returns(err), errorStatus: 200, logs: habits&1 > 0, setsHandlerLater: habits&2 > 0}
 				if w := v.send(v.build(a, v.base), "DELETE /v1/namespaces/n"); w.Code != want {
-					t.Errorf("habits %02b, %v: %s", habits, err, icebergError(w))
+					t.Errorf("habits %02b, error %v: drop returned %s, want %d", habits, err, icebergError(w), want)
 				}
 			}
 		}
@@ -124,12 +124,12 @@ func TestOwnRoutesAreUnchanged(t *testing.T) {
 			}
 		}
 		if !strings.Contains(log.String(), `needs Protect; otherwise its retry runs again" operation=createNamespace`) {
-			t.Errorf("the log does not name the own route without the guard: %s", log)
+			t.Errorf("the log does not mention the unguarded application route: %s", log)
 		}
 	})
 }
 
-func TestOwnRouteThatFunctionWouldReplace(t *testing.T) {
+func TestConflictWithApplicationRouteIsReported(t *testing.T) {
 	forEach(t, versions, func(t *testing.T, v version) {
 		api := &generated.API{DropNamespace: func(context.Context, generated.DropNamespaceInput) error { return nil }}
 		for own, want := range map[string]string{
@@ -147,15 +147,15 @@ func TestOwnRouteThatFunctionWouldReplace(t *testing.T) {
 				report = fmt.Sprint(refusal)
 			}
 			if isKept := want == "/credentials"; strings.Contains(report, want) == isKept {
-				t.Errorf("%s: the report is %q", own, report)
+				t.Errorf("route %s: panic or log = %q, want a mention of %s = %t", own, report, want, !isKept)
 			}
 		}
 	})
 }
 
-// TestWhoGetsTheRequest checks the rules in docs/library/handlers.md for the application's own
+// TestRoutePrecedence checks the rules in docs/library/handlers.md for the application's own
 // routes and for unknown paths.
-func TestWhoGetsTheRequest(t *testing.T) {
+func TestRoutePrecedence(t *testing.T) {
 	const team, catalog, unknown = "404 ", "501 ", "400 BadRequestException: No route"
 	forEach(t, mounts, func(t *testing.T, v version) {
 		own := []string{"GET /v1/:org/members", "PUT /v1/:org/members", "GET /v1/namespaces/mine", "GET /v1/acme/namespaces"}
@@ -173,37 +173,37 @@ func TestWhoGetsTheRequest(t *testing.T) {
 	})
 }
 
-func TestTeamsErrorHandlerChoosesTheStatus(t *testing.T) {
+func TestCustomErrorHandlerChoosesStatus(t *testing.T) {
 	forEach(t, versions, func(t *testing.T, v version) {
 		for _, isLater := range []bool{false, true} {
 			a := app{api: &generated.API{}, auth: returns(v.httpError(400, "missing key")), errorStatus: 401, setsHandlerLater: isLater}
 			if got := icebergError(v.send(v.build(a, v.base), "GET /v1/config")); got != "401 NotAuthorizedException: missing key" {
-				t.Error(got)
+				t.Errorf("GET /v1/config returned %q, want 401 NotAuthorizedException: missing key", got)
 			}
 		}
 	})
 }
 
-func TestPanicOfMiddleware(t *testing.T) {
+func TestMiddlewarePanic(t *testing.T) {
 	forEach(t, versions, func(t *testing.T, v version) {
 		guard, _ := newGuard(t)
 		for _, guard := range []*runtime.Guard{guard, nil} {
 			a := app{api: &generated.API{}, guard: guard, recoversInPre: true, auth: func(step) (bool, error) { panic("secret") }}
 			if got := icebergError(v.send(v.build(a, v.base), "DELETE /v1/namespaces/n")); got != "500 InternalServerException: Internal Server Error" {
-				t.Errorf("with a guard: %t: %s", guard != nil, got)
+				t.Errorf("guard enabled = %t: drop returned %q, want a generic 500", guard != nil, got)
 			}
 		}
 	})
 }
 
 // Clients take a 404 for a missing table.
-func TestUnknownPathOfTheAPI(t *testing.T) {
+func TestUnknownAPIPathReturns400(t *testing.T) {
 	forEach(t, versions, func(t *testing.T, v version) {
 		api := &generated.API{DropView: func(context.Context, generated.DropViewInput) error { return nil }}
 		h := v.build(app{api: api}, v.base)
 		for _, request := range []string{"GET /v1/namespaces/n/indexes", "DELETE /v1/namespaces/mine/views/v/v1/namespaces/yours/views/v"} {
 			if got := icebergError(v.send(h, request)); !strings.HasPrefix(got, "400 BadRequestException: No route") {
-				t.Errorf("%s: %s", request, got)
+				t.Errorf("%s returned %q, want a 400 about the missing route", request, got)
 			}
 		}
 	})
@@ -214,7 +214,7 @@ type serviceError struct{ error }
 
 func (serviceError) StatusCode() int { return http.StatusNotFound }
 
-func TestErrorsOfFunctions(t *testing.T) {
+func TestFunctionErrorResponses(t *testing.T) {
 	forEach(t, versions, func(t *testing.T, v version) {
 		withStatusCode := "500 InternalServerException: Internal server error"
 		if strings.HasSuffix(v.name, "5") { // only this error handler calls the method StatusCode

@@ -10,7 +10,7 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-func TestStatusOfDatabaseOutage(t *testing.T) {
+func TestDatabaseOutageStatus(t *testing.T) {
 	outage := fmt.Errorf("load: %w", fullDiskError{errors.New("the secret disk is full")})
 	forEach(t, versions, func(t *testing.T, v version) {
 		s := setup{v, newSQLGuard(t, runtime.Config{}), false, true}
@@ -42,7 +42,7 @@ func TestApplicationHandlesDatabaseOutage(t *testing.T) {
 			a := s.newTeam(outage, nil)
 			a.around = func(_ http.ResponseWriter, next func() error) error {
 				if err := next(); !errors.Is(err, outage) {
-					t.Errorf("the middleware got %v", err)
+					t.Errorf("the middleware received %v, want %v", err, outage)
 				}
 				return v.httpError(mapped, "mapped")
 			}

@@ -9,7 +9,7 @@ import (
 
 // A command can take minutes, during which the user or a second "gen init" may write into a
 // directory that it created. The rollback must keep those files.
-func TestFailureKeepsFilesOfOthers(t *testing.T) {
+func TestRollbackKeepsUnrelatedFiles(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"services/other/main.go", "services/lake/notes.txt", "services/lake/catalog/own.go"} {
 		root := t.TempDir()
@@ -28,7 +28,7 @@ func TestFailureKeepsFilesOfOthers(t *testing.T) {
 		// Remove fails if the file is missing, or if one of its folders still has a file of the command.
 		for path := foreign; path != root; path = filepath.Dir(path) {
 			if err := os.Remove(path); err != nil {
-				t.Errorf("%s: %v", name, err)
+				t.Errorf("%s: removing what the rollback should have kept: %v", name, err)
 			}
 		}
 	}
@@ -43,6 +43,6 @@ func TestFailedRestoreKeepsBackup(t *testing.T) {
 		return errors.Join(err, writeFile(root+"/.vendor.gen-backup/next/obstacle", nil), errors.New("a later step has failed"))
 	})
 	if !exists(root + "/.vendor.gen-backup/earlier/patched.go") {
-		t.Errorf("the earlier folder is lost: %v", err)
+		t.Errorf("the backup of the original directory was deleted; error: %v", err)
 	}
 }

@@ -34,7 +34,7 @@ func settingsOf(p *Project) (settings string) {
 	return settings
 }
 
-func TestSettingsFitTheSpec(t *testing.T) {
+func TestSettingsMatchSpec(t *testing.T) {
 	t.Parallel()
 	const schemas = "components:\n  schemas:\n    TableMetadata: {type: object}\n    CreateViewRequest: {required: [properties]}\n"
 	const catalog = "spec: " + specFile + "\nout: catalog\npackage: catalog\nrouter: echo\nmodels: 2\n"
@@ -76,7 +76,7 @@ func TestSettingsFitTheSpec(t *testing.T) {
 	}
 }
 
-func TestOtherSpecIsCopiedOnlyFromOutsideTheModule(t *testing.T) {
+func TestCustomSpecIsCopiedOnlyFromOutsideModule(t *testing.T) {
 	t.Parallel()
 	root := newDir(t, map[string]string{
 		"team/go.mod": goMod, "team/api/orders.yaml": orders, "team/same.yaml": orders, "team/taken.yaml": "ours",
@@ -107,12 +107,12 @@ func TestOtherSpecIsCopiedOnlyFromOutsideTheModule(t *testing.T) {
 		}
 		_, isCopied := p.files[filepath.Join(dir, test.want)]
 		if got := settingsOf(p); got != "spec: "+test.want+"\n"+commonSettings || isCopied != test.isCopied {
-			t.Errorf("%+v: copied: %v, settings:\n%s", test, isCopied, got)
+			t.Errorf("case %+v: Plan copied the spec = %v, want %v; settings:\n%s", test, isCopied, test.isCopied, got)
 		}
 	}
 }
 
-func TestServerIsNotWrittenForAConfiguredOtherAPI(t *testing.T) {
+func TestStarterIsRejectedInNonIcebergProject(t *testing.T) {
 	t.Parallel()
 	catalog := string(spec.Document())
 	for name, test := range map[string]struct {
@@ -137,7 +137,7 @@ func TestServerIsNotWrittenForAConfiguredOtherAPI(t *testing.T) {
 		}
 		_, err := Plan(t.Context(), options)
 		if (err != nil) != test.isRejected || err != nil && !strings.Contains(err.Error(), "add --generate") {
-			t.Errorf("%s: got %v", name, err)
+			t.Errorf("%s: Plan error = %v, want a suggestion to add --generate = %t", name, err, test.isRejected)
 		}
 	}
 }
@@ -155,7 +155,7 @@ func TestRerunSaysHowToUpdateACopy(t *testing.T) {
 	}
 }
 
-func TestOnlyCatalogsNeedIcebergsKeys(t *testing.T) {
+func TestOnlyCatalogsRequireIdempotencyKeys(t *testing.T) {
 	t.Parallel()
 	const advice = "use the spec of Iceberg 1.11.0"
 	keyless := strings.Replace(orders, "Idempotency-Key", "Request-Token", 1)
