@@ -186,7 +186,7 @@ func TestReplayNeedsTheCredentials(t *testing.T) {
 			guard, _ := start(t)
 			play(t, api.Handler(new(shop).functions(), guard),
 				with("a", lost), step{headers: headers{"Authorization": ""}, want: `401 {"reason":`},
-				with("b", `500 {"reason":"This request was executed before with other credentials`), with("a", first),
+				with("b", `500 {"reason":"This request was already executed with different credentials`), with("a", first),
 				step{target: "/orders/1", want: `405 {"reason":`})
 		})
 	}

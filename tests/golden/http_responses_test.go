@@ -27,9 +27,9 @@ func testParameters(t *testing.T, address string) {
 		"?pageSize=":                     `Query parameter pageSize must be an integer, not ""`,
 		"?pageSize=1.5":                  `Query parameter pageSize must be an integer, not "1.5"`,
 		"?pageSize=99999999999999999999": `Query parameter pageSize must be an integer, not "99999999999999999999"`,
-		"?pageSize=1&pageSize=2":         `Query parameter pageSize is given 2 times`,
-		"?pageSize=%zz":                  `The query is not validly encoded`,
-		"?a=1;b=2":                       `The query is not validly encoded`,
+		"?pageSize=1&pageSize=2":         `Query parameter pageSize is specified 2 times`,
+		"?pageSize=%zz":                  `The query string is malformed`,
+		"?a=1;b=2":                       `The query string is malformed`,
 	} {
 		a := request{method: "GET", target: "/v1/namespaces/a/tables" + query}.send(t, address)
 		message, kind := a.errorBody(t)

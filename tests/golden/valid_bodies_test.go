@@ -144,7 +144,7 @@ func (op namedOperation) checkJSON(t *testing.T, h *harness, body any) string {
 	if repeatsName(body, op.names) || isOwn && repeatsProperty(body, op.schema, 2) {
 		want = repeatedField
 	} else if hasJoinedLevel(body, op.schema, false) {
-		want = "must have no level with the byte 0x1F"
+		want = "must not have a level that contains the byte 0x1F"
 	}
 
 	got := op.send(t, h, "application/json", encodeJSON(body))

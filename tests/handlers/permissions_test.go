@@ -353,7 +353,7 @@ func TestSeparatorWarning(t *testing.T) {
 func TestAmbiguousNamesInBodies(t *testing.T) {
 	t.Parallel()
 	const joined, plain = `{"namespace":["a\u001fb"],"name":"t"}`, `{"namespace":["a.b"],"name":"t\u001f"}`
-	const hasSeparator, reachesFunction = " must have no level with the byte 0x1F", "missing"
+	const hasSeparator, reachesFunction = " must not have a level that contains the byte 0x1F", "missing"
 	view := strings.Replace(anyBody, `"default-namespace":[]`, `"default-namespace":["a","\u001F"]`, 1)
 	server := generated.Handler(recordingAPI(".", new([]string)), nil)
 	for request, want := range map[string]string{

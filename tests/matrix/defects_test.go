@@ -26,7 +26,7 @@ func (w *world) check500(e icebergError) {
 	}
 	// Replaying needs fresh credentials for the table, which the guard can't get if the table was
 	// renamed or a stale read predates it.
-	if e.Type == "InternalServerException" && strings.Contains(e.Message, "no new credentials") && (oneOf(w.event.name, "renamed name-reused") || w.readsLag()) {
+	if e.Type == "InternalServerException" && strings.Contains(e.Message, "did not return new credentials") && (oneOf(w.event.name, "renamed name-reused") || w.readsLag()) {
 		return
 	}
 	w.mu.Lock()

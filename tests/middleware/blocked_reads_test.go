@@ -95,7 +95,7 @@ func TestRequestYieldsConnectionToSubrequest(t *testing.T) {
 				if runs := int(catalog.mutations.Load()); runs != 3*size || time.Since(start) > 10*blockedReadTimeout {
 					t.Errorf("%s with pool size %d ran %d times in %v, want %d within %v", request, size, runs, time.Since(start), 3*size, 10*blockedReadTimeout)
 				}
-				if text := log.String(); strings.Count(text, "\n") != 1 || !strings.Contains(text, "move it behind the guard") {
+				if text := log.String(); strings.Count(text, "\n") != 1 || !strings.Contains(text, "move it after the guard") {
 					t.Errorf("%s: log = %s, want one line of advice on middleware order", request, text)
 				}
 			})

@@ -53,7 +53,7 @@ func TestExpiredTokenIsNotMistakenForSingleUse(t *testing.T) {
 		}
 		expiry = time.Now().Add(400 * time.Millisecond)
 		wantError(t, serve(server, aliceCommits(key)), 500, "CommitStateUnknownException")
-		if strings.Contains(log.String(), "use up the quota") {
+		if strings.Contains(log.String(), "consume clients' quotas") {
 			t.Errorf("log = %s, want no quota warning", &log)
 		}
 	})

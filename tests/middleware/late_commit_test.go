@@ -258,7 +258,7 @@ func TestEmptyGzipResponseIsNotTreatedAsSuccess(t *testing.T) {
 			if record, _ := records.Load(t.Context(), key); record != nil && record.Final() {
 				t.Errorf("the record was finalized with status %d, want no stored outcome", record.Outcome.Status)
 			}
-			if strings.Contains(log.String(), "without the guard") {
+			if strings.Contains(log.String(), "without passing through the guard") {
 				t.Errorf("log = %s, want no warning about an unguarded route", &log)
 			}
 		})

@@ -76,15 +76,15 @@ func TestWrongSetup(t *testing.T) {
 	t.Parallel()
 	guard := newGuard(t, runtime.Config{RequireKey: []*runtime.Operation{generated.OperationDropView}})
 	for want, change := range map[string]func(*runtime.Operation){
-		"KeyHeader must be":         func(op *runtime.Operation) { op.KeyHeader = "" },
-		"Idempotent is false":       func(op *runtime.Operation) { op.Idempotent = false },
-		"no operation accepts":      func(op *runtime.Operation) { op.Idempotent, op.KeyHeader = false, "" },
-		"Method must be":            func(op *runtime.Operation) { op.Method = "post" },
-		`not "v1/a"`:                func(op *runtime.Operation) { op.Path = "v1/a" },
-		`not "/v1/:a"`:              func(op *runtime.Operation) { op.Path = "/v1/:a" },
-		"not unique":                func(op *runtime.Operation) { op.ID = "loadTable" },
-		"same method and path":      func(op *runtime.Operation) { op.Method = "GET" },
-		"another generated package": func(op *runtime.Operation) { op.ID = "dropView" },
+		"KeyHeader must be":           func(op *runtime.Operation) { op.KeyHeader = "" },
+		"Idempotent is false":         func(op *runtime.Operation) { op.Idempotent = false },
+		"no operation accepts":        func(op *runtime.Operation) { op.Idempotent, op.KeyHeader = false, "" },
+		"Method must be":              func(op *runtime.Operation) { op.Method = "post" },
+		`not "v1/a"`:                  func(op *runtime.Operation) { op.Path = "v1/a" },
+		`not "/v1/:a"`:                func(op *runtime.Operation) { op.Path = "/v1/:a" },
+		"not unique":                  func(op *runtime.Operation) { op.ID = "loadTable" },
+		"same method and path":        func(op *runtime.Operation) { op.Method = "GET" },
+		"different generated package": func(op *runtime.Operation) { op.ID = "dropView" },
 	} {
 		t.Run(want, func(t *testing.T) {
 			defer func() {

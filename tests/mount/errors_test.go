@@ -123,7 +123,7 @@ func TestOwnRoutesAreUnchanged(t *testing.T) {
 				}
 			}
 		}
-		if !strings.Contains(log.String(), `needs Protect; otherwise its retry runs again" operation=createNamespace`) {
+		if !strings.Contains(log.String(), `needs Protect; otherwise a retry runs it again" operation=createNamespace`) {
 			t.Errorf("the log does not mention the unguarded application route: %s", log)
 		}
 	})

@@ -490,7 +490,7 @@ func TestGuardVerifiesMappedConflict(t *testing.T) {
 			})
 			a.readErr = errUnknown
 			a.hasProtect = hasProtect
-			s.expect(t, a, commit, "500 CommitStateUnknownException: The commit is refused, but")
+			s.expect(t, a, commit, "500 CommitStateUnknownException: The commit was rejected, but")
 		}
 	})
 }

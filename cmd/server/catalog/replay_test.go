@@ -342,7 +342,7 @@ func TestReplayWithoutTable(t *testing.T) {
 				"InternalServerException":     s.do("POST", tablesPath, newLargeTable("t"), create...),
 				"CommitStateUnknownException": s.do("POST", tablePath("t"), setProperty("a", "b"), commit...),
 			} {
-				if r.status != 500 || !strings.HasPrefix(r.message(), errorType+": This request was executed before and is not executed again") {
+				if r.status != 500 || !strings.HasPrefix(r.message(), errorType+": This request was already executed and will not be executed again") {
 					t.Errorf("%s: %d %s", when, r.status, r.text)
 				}
 			}

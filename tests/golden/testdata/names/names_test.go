@@ -10,7 +10,7 @@ import (
 // The possible outcomes of a request. A rejection is identified by part of its message.
 const (
 	accepted = ""
-	joined   = "must have no level with the byte 0x1F"
+	joined   = "must not have a level that contains the byte 0x1F"
 	repeated = "repeats the field"
 )
 
