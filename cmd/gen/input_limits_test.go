@@ -12,7 +12,7 @@ import (
 
 const (
 	sizeLimit = 64 << 20
-	tooLarge  = ": the input is larger than the limit of 64 MiB"
+	tooLarge  = ": the input exceeds the limit of 64 MiB"
 )
 
 func writeInput(t testing.TB, name, text string) string {

@@ -164,7 +164,7 @@ func TestNewerTables(t *testing.T) {
 			}
 			for _, command := range []string{"serve", "migrate"} {
 				code, _, stderr := run(t, command, "--listen=127.0.0.1:0", "--catalog.dsn="+dsn)
-				if code != exitFailure || !strings.Contains(stderr, "a newer release has changed the tables (migration 0100)") ||
+				if code != exitFailure || !strings.Contains(stderr, "a newer release has migrated the tables (migration 0100)") ||
 					strings.Contains(stderr, "server migrate") {
 					t.Errorf("%s: exit code %d\n%s", command, code, stderr)
 				}

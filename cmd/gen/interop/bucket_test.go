@@ -126,7 +126,7 @@ func (p *bucketProject) checkFaults(t *testing.T) {
 
 	key := uuid.Must(uuid.NewV7()).String()
 	store.SetFaultFor(func(r *http.Request) bool { return r.Method == http.MethodPut }, faultproxy.DropResponse)
-	expect(t, "POST "+table, key, fmt.Sprintf(commit, 2), 503, "the storage is unavailable")
+	expect(t, "POST "+table, key, fmt.Sprintf(commit, 2), 503, "storage is unavailable")
 	expect(t, "GET "+table, "", "", 200, `"n":"1"`)
 	store.Restore()
 	expect(t, "POST "+table, key, fmt.Sprintf(commit, 2), 200, "")
@@ -140,8 +140,8 @@ func (p *bucketProject) checkFaults(t *testing.T) {
 func (p *bucketProject) checkWrongSettings(t *testing.T) {
 	for variable, message := range map[string]string{
 		"CATALOG_BUCKET=missing":      "The bucket does not exist: s3://missing",
-		"AWS_SECRET_ACCESS_KEY=wrong": "this server has no access",
-		"AWS_REGION=eu-test-2":        "this server has no access",
+		"AWS_SECRET_ACCESS_KEY=wrong": "the server was denied access",
+		"AWS_REGION=eu-test-2":        "the server was denied access",
 	} {
 		url := p.startNode(t, variable)
 		request := `{"name": "new", "schema": {"type": "struct", "fields": []}}`
@@ -156,7 +156,7 @@ func (p *bucketProject) checkLocations(t *testing.T) {
 	if list := callS3(t, "GET", p.minio+"/lake?prefix=warehouse%2Fpercent"); !strings.Contains(list, "<Key>warehouse/percent%20 é+/metadata/") {
 		t.Errorf("the key differs from the location: %s", list)
 	}
-	expect(t, "POST "+url+salesTables, "", tableRequest("long", "s3://lake/warehouse/"+strings.Repeat("x", 300)), 400, "does not accept this name")
+	expect(t, "POST "+url+salesTables, "", tableRequest("long", "s3://lake/warehouse/"+strings.Repeat("x", 300)), 400, "rejects this name")
 	missing := `{"name": "missing", "metadata-location": "s3://lake/warehouse/missing.json"}`
 	expect(t, "POST "+url+"/v1/namespaces/sales/register", "", missing, 404, "NotFoundException")
 }

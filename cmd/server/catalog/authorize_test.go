@@ -230,7 +230,7 @@ func TestBodyLimits(t *testing.T) {
 	handler := newAuthorizedHandler(t, config, &authorizer{})
 	for body, want := range map[string]string{
 		`{"namespace":["a","b"],"properties":{"a":",,,,","b":"\\\",{,,,","c":""}}`: "",
-		`{"namespace":["a"],"properties":{"a":"","b":"","c":"","d":""}}`:           "more than 3 members in an object",
+		`{"namespace":["a"],"properties":{"a":"","b":"","c":"","d":""}}`:           "more than 3 fields in an object",
 		`{"namespace":["a"],"unknown":[1,2,3]}`:                                    "more than 2 elements in a list",
 	} {
 		r := send(handler, "ann", "POST", "/v1/namespaces", body)

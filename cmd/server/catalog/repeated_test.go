@@ -14,7 +14,7 @@ const testUUID = "11111111-1111-4111-8111-111111111111"
 
 // The errors for a commit that must be neither reapplied nor rejected.
 const (
-	notInEffect            = "CommitStateUnknownException: The table contains a snapshot of this commit, or was created by it, but not all"
+	notInEffect            = "CommitStateUnknownException: The table contains a snapshot from this commit or was created by it, but not all"
 	transactionNotInEffect = "CommitStateUnknownException: This transaction was applied before, but not all"
 	mayHaveExpired         = "CommitStateUnknownException: This commit may have been applied before: the snapshots of its time have expired"
 	attemptWasLost         = "CommitStateUnknownException: An earlier attempt of this request was lost"

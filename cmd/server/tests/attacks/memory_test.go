@@ -67,13 +67,13 @@ func TestLargeFiles(t *testing.T) {
 			s.wantError(400, message, s.do("POST", registerPath, registration(file)))
 		}}
 	}
-	const tooLarge = "more than 128 MiB for decompression; to allow more, increase the server's limits.work"
+	const tooLarge = "decompressing it requires more than 128 MiB; increase the server's limits.work setting to allow more"
 	onBothCatalogs(t, map[string]attack{
 		"gzip of 500 MiB":     register(strings.Repeat(gzipMiB, 500), tooLarge),
 		"gzip of 6 GiB":       register(strings.Repeat(gzipMiB, 6<<10), tooLarge),
 		"zstd of 6 GiB":       register(strings.Repeat(zstdMiB, 6<<10), tooLarge),
 		"a window of 256 MiB": register("\x28\xb5\x2f\xfd\x00\x90\x09\x00\x00{", "window is larger than 64 MiB"),
-		"4 million snapshots": register(gzipped(`{"snapshots":[`)+strings.Repeat(gzipped(strings.Repeat("1,", 1<<19)), 8)+gzipped("1]}"), "list elements"),
+		"4 million snapshots": register(gzipped(`{"snapshots":[`)+strings.Repeat(gzipped(strings.Repeat("1,", 1<<19)), 8)+gzipped("1]}"), "array elements"),
 		"stored file": {memory: 100 << 20, cpu: 20 * time.Second, send: func(s *server) {
 			file := s.createTable("t").metadataFile(s)
 			writeFile(s.t, file, strings.Repeat(gzipMiB, 6<<10))
@@ -82,7 +82,7 @@ func TestLargeFiles(t *testing.T) {
 				s.t.Fatal(err)
 			}
 			s.wantError(500, "larger than 512 MiB", s.wantType("InternalServerException", s.do("GET", tablesPath+"/t", "")))
-			s.wantError(400, "larger than 128 MiB; to allow more, increase the server's limits.work", s.do("POST", registerPath, registration(file)))
+			s.wantError(400, "larger than 128 MiB; increase the server's limits.work setting to allow more", s.do("POST", registerPath, registration(file)))
 		}},
 	})
 }

@@ -101,7 +101,7 @@ func testStatuses(t *testing.T, s *objectStore) {
 	const create, register = `{"name":"t","location":"%s/t","schema":{"type":"struct","fields":[]}}`, `{"name":"t","metadata-location":"%s/t/1.metadata.json"}`
 	post("", `{"namespace":["ns"]}`, http.StatusOK, "")
 	post("/ns/register", fmt.Sprintf(register, s.root+"/statuses"), http.StatusNotFound, "Failed to open")
-	post("/ns/tables", fmt.Sprintf(create, s.root+"/statuses"+strings.Repeat("/long", 210)), http.StatusBadRequest, "does not accept this name")
+	post("/ns/tables", fmt.Sprintf(create, s.root+"/statuses"+strings.Repeat("/long", 210)), http.StatusBadRequest, "rejects this name")
 	for dir, message := range rejections {
 		post("/ns/tables", fmt.Sprintf(create, dir), http.StatusBadRequest, message)
 		post("/ns/register", fmt.Sprintf(register, dir), http.StatusBadRequest, message)

@@ -37,7 +37,7 @@ func TestBackslashOfEarlierRelease(t *testing.T) {
 	url, stop = start(buildServer(t))
 	send(t, http.MethodPost, url+"/ns/tables/old", change, http.StatusOK, `"owner":"sales"`)
 	for _, dir := range []string{`c\\d`, `a\\c`, `a\\b/c\\d`, `a\\b/..\\..\\c/d`} {
-		send(t, http.MethodPost, url+"/ns/tables", create("new", dir), http.StatusBadRequest, "does not accept this name")
+		send(t, http.MethodPost, url+"/ns/tables", create("new", dir), http.StatusBadRequest, "rejects this name")
 	}
 	stop()
 	if keys := s.keys(t, "w/a/b/metadata/"); len(keys) != 2 {

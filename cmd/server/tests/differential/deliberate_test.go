@@ -53,10 +53,10 @@ var deliberate = []struct {
 	{"Format version 4", onlyWeReject, regexp.MustCompile(`format version: v4`)},
 	{"Format version 4", notRegistered, regexp.MustCompile(`unsupported format-version 4`)},
 	{"Expiry of a referenced snapshot", onlyWeReject, regexp.MustCompile(`Cannot remove snapshot .* refers to it`)},
-	{"An outdated append", onlyWeReject, regexp.MustCompile(`was made for an earlier state`)},
+	{"An outdated append", onlyWeReject, regexp.MustCompile(`is based on an earlier state`)},
 	{"A new UUID", onlyWeReject, regexp.MustCompile(`Cannot reassign uuid|Invalid uuid`)},
 	{"Against the spec", onlyWeReject, regexp.MustCompile(`Cannot set main to a tag|Encryption keys are not supported|no representations|` +
-		`Invalid location: empty|too many rows|Invalid sequence number|means no snapshot|version-id must be positive|Cannot assign an ID|` +
+		`Invalid location: empty|too many rows|Invalid sequence number|reserved to mean no snapshot|version-id must be positive|Cannot assign an ID|` +
 		`format version: v(0|-)|name: must not be empty|without assert-create|to unknown (spec|schema)`)},
 	{"Unreadable for iceberg-go", onlyWeReject, regexp.MustCompile(`only Java can read it|has an empty name|has id -|too large for a double|` +
 		`redundant partition field|duplicate field ID|spec-id must be 0 or|either source-id or source-ids|must not be negative|` +

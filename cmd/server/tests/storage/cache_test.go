@@ -152,7 +152,7 @@ func testWorkLimit(t *testing.T, l *lake) {
 			t.Error(r.text)
 		}
 	}
-	testkit.Wait(t, "the causes in the log", func() bool { return strings.Count(s.log.String(), "the setting limits.work allows") >= 3 })
+	testkit.Wait(t, "the causes in the log", func() bool { return strings.Count(s.log.String(), "memory that limits.work allows") >= 3 })
 	check(t, s.process.Kill())
 	commits.Wait()
 }

@@ -254,7 +254,7 @@ func testNames(t *testing.T, l *lake) {
 		}
 	}
 	for location, reason := range map[string]string{
-		l.warehouse + "//t":                          "does not accept this name", // S3 accepts it, MinIO does not
+		l.warehouse + "//t":                          "rejects this name", // S3 accepts it, MinIO does not
 		strings.Replace(l.warehouse, "/w", "//w", 1): "outside of the locations",
 		"s3://no-such-bucket/t":                      "bucket does not exist",
 	} {

@@ -183,7 +183,7 @@ func (s server) do(method, path, body string, headers ...string) response {
 }
 
 // storageRejection matches the messages for a request that the object store rejected.
-var storageRejection = regexp.MustCompile(`^Cannot \w+ file: s3://.*: (this server has no access|.*bucket does not exist)`)
+var storageRejection = regexp.MustCompile(`^Cannot \w+ file: s3://.*: (the server was denied access|.*bucket does not exist)`)
 
 // must is like do, but fails the test unless the response has the given status. A 500 must report
 // an object store rejection, so that a panic cannot pass for one.

@@ -77,7 +77,7 @@ func TestReadErrors(t *testing.T) {
 	}{
 		"file:" + dir + "/none":         {fault.NotFound, "Failed to open input stream for file: file:" + dir + "/none"},
 		dir + "/broken.gz/under-a-file": {fault.NotFound, "Failed to open input stream for file: " + dir + "/broken.gz/under-a-file"},
-		dir:                             {fault.Invalid, "it is not a regular file"},
+		dir:                             {fault.Invalid, "not a regular file"},
 		dir + "/broken.gz":              {fault.Invalid, "unreadable: decompress"},
 		dir + "/broken.zstd":            {fault.Invalid, "unreadable: decompress"},
 		"":                              {fault.Invalid, "is not an absolute path"},
