@@ -33,7 +33,7 @@ func TestFailingPurge(t *testing.T) {
 		t.Fatal(err)
 	}
 	p.do(http.MethodDelete, "/v1/namespaces/a/tables/t?purgeRequested=true", "")
-	p.waitForLog("files could not be deleted")
+	p.waitForLog("failed to delete files")
 	awaitCount("1")
 
 	os.Remove(files[0])

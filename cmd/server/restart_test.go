@@ -23,7 +23,7 @@ func TestRestartWithMemoryStore(t *testing.T) {
 	if a := create(first, key); a.status != 200 {
 		t.Fatalf("%d %s", a.status, a.text)
 	}
-	if code := first.stop(); code != 0 || !strings.Contains(first.stderr.String(), "records are in memory") {
+	if code := first.stop(); code != 0 || !strings.Contains(first.stderr.String(), "records are kept in memory") {
 		t.Errorf("exit code %d, or no warning in the log\n%s", code, first.stderr)
 	}
 	if _, err := os.Stat(filepath.Join(dir, "catalog.db")); err != nil {

@@ -39,14 +39,14 @@ func (a *Auth) IssueToken(ctx context.Context, _ generated.GetTokenInput) (*gene
 	grant, scope := form.Get("grant_type"), form.Get("scope")
 	switch {
 	case grant == "":
-		return nil, oauthError("invalid_request", "The parameter grant_type is required")
+		return nil, oauthError("invalid_request", "The grant_type parameter is required")
 	case grant == tokenExchange && !isRenewal(ctx, form):
 		return nil, oauthError("unsupported_grant_type",
-			"A token exchange needs an access token of this server and the client's ID and secret. Use client_credentials instead")
+			"Token exchange requires an access token issued by this server, plus the client ID and secret. Use client_credentials instead")
 	case grant != clientCredentials && grant != tokenExchange:
-		return nil, oauthError("unsupported_grant_type", "The only grant type is client_credentials")
+		return nil, oauthError("unsupported_grant_type", "The only supported grant type is client_credentials")
 	case scope != "" && !scopePattern.MatchString(scope):
-		return nil, oauthError("invalid_scope", "The parameter scope contains an invalid character")
+		return nil, oauthError("invalid_scope", "The scope parameter contains an invalid character")
 	}
 	id, client, err := a.authenticateClient(ctx, form)
 	if err != nil {
@@ -96,7 +96,7 @@ func (a *Auth) authenticateClient(ctx context.Context, form url.Values) (id stri
 	header, hasHeader := ctx.Value(basicAuthKey{}).(basicAuth)
 	if hasHeader {
 		if secret != "" && header != (basicAuth{id, secret}) {
-			return "", hashedSecret{}, oauthError("invalid_request", "The form and the Authorization header have different credentials")
+			return "", hashedSecret{}, oauthError("invalid_request", "The credentials in the form do not match those in the Authorization header")
 		}
 		id, secret = header.id, header.secret
 	}
@@ -116,7 +116,7 @@ func (a *Auth) authenticateClient(ctx context.Context, form url.Values) (id stri
 	if _, ok := known[id]; ok { // an unknown ID may be a secret in the wrong field
 		audit.Objects(ctx, id)
 	}
-	return "", hashedSecret{}, oauthError("invalid_client", "The client is unknown, or its secret is wrong")
+	return "", hashedSecret{}, oauthError("invalid_client", "Unknown client or incorrect client secret")
 }
 
 // isRenewal reports whether a token exchange renews an access token and includes the client secret.

@@ -81,13 +81,13 @@ func (i *tokenIssuer) newToken(clientID string, client hashedSecret) (string, er
 	key, now := i.keys()[0], i.now()
 	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.HS256, Key: key}, (&jose.SignerOptions{}).WithType(tokenType))
 	if err != nil {
-		return "", fmt.Errorf("sign a token: %w", err)
+		return "", fmt.Errorf("sign token: %w", err)
 	}
 	token, err := jwt.Signed(signer).Claims(tokenClaims{ClientID: clientID, Secret: secretMAC(key, client), Claims: jwt.Claims{
 		Subject: client.principal, IssuedAt: jwt.NewNumericDate(now), Expiry: jwt.NewNumericDate(now.Add(i.lifetime)),
 	}}).Serialize()
 	if err != nil {
-		return "", fmt.Errorf("sign a token: %w", err)
+		return "", fmt.Errorf("sign token: %w", err)
 	}
 	return token, nil
 }
@@ -121,7 +121,7 @@ func (i *tokenIssuer) verifySignature(token string) (claims *tokenClaims, key []
 			return claims, key, nil
 		}
 	}
-	return nil, nil, fmt.Errorf("%w: it is signed with an unknown key, as after a restart without auth.token-key-file: %w", errInvalidToken, err)
+	return nil, nil, fmt.Errorf("%w: it is signed with an unknown key, which happens after a restart unless auth.token-key-file is set: %w", errInvalidToken, err)
 }
 
 // unverifiedSubject returns the subject of an issued token, or "", without checking the signature.

@@ -41,7 +41,7 @@ func (o *openIDVerifier) principal(ctx context.Context, token string) (name stri
 	name, groups, err = o.verify(ctx, token)
 	if errors.Is(err, errInvalidToken) || errors.Is(err, errExpiredToken) {
 		reason := fmt.Sprintf("%.300s", err) // it may contain long claims
-		o.log.InfoContext(ctx, "bearer token refused", slog.String("reason", reason))
+		o.log.InfoContext(ctx, "bearer token rejected", slog.String("reason", reason))
 	}
 	return name, groups, err
 }
@@ -63,7 +63,7 @@ func (k *keySet) VerifySignature(ctx context.Context, token string) ([]byte, err
 func (o *openIDVerifier) verify(ctx context.Context, token string) (principal string, groups []string, err error) {
 	// Package oidc also accepts the JSON serialization, which RFC 7519 doesn't allow.
 	if strings.Contains(token, "{") {
-		return "", nil, fmt.Errorf("%w: it is not in the compact form", errInvalidToken)
+		return "", nil, fmt.Errorf("%w: it does not use the JWS compact serialization", errInvalidToken)
 	}
 	keys := &keySet{issuer: o.keys}
 	verifier := oidc.NewVerifier(o.settings.OIDC.Issuer, keys, &oidc.Config{
@@ -96,7 +96,7 @@ func (o *openIDVerifier) checkClaims(token *oidc.IDToken) (principal string, gro
 	audiences := o.settings.AcceptedAudiences()
 	switch {
 	case !slices.ContainsFunc(token.Audience, func(name string) bool { return slices.Contains(audiences, name) }):
-		return "", nil, fmt.Errorf("%w: expected audience %q got %q", errInvalidToken, strings.Join(audiences, " or "), token.Audience)
+		return "", nil, fmt.Errorf("%w: expected audience %q, got %q", errInvalidToken, strings.Join(audiences, " or "), token.Audience)
 	case token.Expiry.IsZero():
 		return "", nil, fmt.Errorf("%w: it has no expiry time", errInvalidToken)
 	case !now.Before(token.Expiry.Add(skew)):
@@ -104,7 +104,7 @@ func (o *openIDVerifier) checkClaims(token *oidc.IDToken) (principal string, gro
 	case notBefore.Seconds != nil && float64(now.Add(skew).Unix()) < *notBefore.Seconds:
 		return "", nil, fmt.Errorf("%w: it is not valid yet", errInvalidToken)
 	case principal == "":
-		return "", nil, fmt.Errorf("%w: the claim %s contains no principal", errInvalidToken, o.settings.OIDC.PrincipalClaim)
+		return "", nil, fmt.Errorf("%w: the %s claim contains no principal", errInvalidToken, o.settings.OIDC.PrincipalClaim)
 	}
 	return principal, claims.groups(o.settings.GroupsClaim), nil
 }
@@ -113,5 +113,5 @@ func (o *openIDVerifier) checkClaims(token *oidc.IDToken) (principal string, gro
 // because that would make clients discard the token.
 var errIssuerUnavailable = &runtime.Error{
 	Status: http.StatusServiceUnavailable, RetryAfter: issuerRetryInterval,
-	Message: "The token cannot be checked now, because its issuer is unavailable",
+	Message: "The token cannot be verified right now because its issuer is unavailable",
 }

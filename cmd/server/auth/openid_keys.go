@@ -96,7 +96,7 @@ func (k *issuerKeys) verifySignature(ctx context.Context, token string) ([]byte,
 		k.mu.Unlock()
 		return payload, err
 	}
-	k.recordFailure(ctx, fmt.Errorf("fetch the keys of auth.oidc.issuer: %w", fetchError))
+	k.recordFailure(ctx, fmt.Errorf("fetch signing keys from auth.oidc.issuer: %w", fetchError))
 	k.mu.Unlock()
 	if verified, ok := k.verifyDuringOutage(ctx, token); ok {
 		return verified, nil
@@ -147,7 +147,7 @@ func (k *issuerKeys) currentKeys(ctx context.Context) (timestampedKeys, error) {
 // recordFailure logs a failed request to the issuer and records its time. The caller must hold mu.
 func (k *issuerKeys) recordFailure(ctx context.Context, err error) {
 	k.failedAt = k.now()
-	k.log.ErrorContext(ctx, "the OpenID issuer is unavailable; tokens without a cached key get 503", slog.Any("error", err))
+	k.log.ErrorContext(ctx, "the OpenID issuer is unavailable; tokens whose signing key is not cached get 503", slog.Any("error", err))
 }
 
 // discoverKeysURL returns the configured JWKS URL, or asks the issuer for it.

@@ -90,10 +90,10 @@ func TestOpenIDRefusalsAreLogged(t *testing.T) {
 	t.Parallel()
 	i, c := authtest.NewIssuer(t), newClock()
 	for reason, token := range map[string]string{
-		`expected audience \"onceberg\" got [\"another\"]`: i.Token(claims(i, c, map[string]any{"aud": "another"})),
+		`expected audience \"onceberg\", got [\"another\"]`: i.Token(claims(i, c, map[string]any{"aud": "another"})),
 		"issued by a different provider":                   i.Token(claims(i, c, map[string]any{"iss": "https://elsewhere.example.com"})),
 		"expired":                                          i.Token(claims(i, c, map[string]any{"exp": 1})),
-		"the claim sub contains no principal":              i.Token(claims(i, c, map[string]any{"sub": nil})),
+		"the sub claim contains no principal":              i.Token(claims(i, c, map[string]any{"sub": nil})),
 		"malformed":                                        "abc",
 	} {
 		var log strings.Builder

@@ -36,7 +36,7 @@ func openFile[T any](a *Auth, key, path string, format format[T]) (*file[T], err
 		if err == nil && mayBeTruncated {
 			var rest []byte
 			if rest, truncated = format.dropTruncated(lastComplete, contents[0]); truncated {
-				log.Error("the last entry of the file may be incomplete, and has no effect; if it is complete, add the line '# end' after it")
+				log.Error("ignoring the last entry in the file because it may be truncated; if it is complete, add the line '# end' after it")
 				parsed, err = format.parse(rest)
 			}
 		}
@@ -71,7 +71,7 @@ func credentialsFormat[M ~map[K]V, K comparable, V any](parse func([]byte) (M, e
 func rulesFormat(s settings.Auth) format[*Rules] {
 	return format[*Rules]{ParseRules, ruleHistory{}.dropTruncatedRule, func(r *Rules) string {
 		if len(r.byGroup) > 0 && (s.Type != settings.AuthOIDC || s.GroupsClaim == "") {
-			return "rules for groups have no effect: they need auth.type oidc and auth.oidc.groups-claim"
+			return "group rules have no effect without auth.type oidc and auth.oidc.groups-claim"
 		}
 		return ""
 	}}

@@ -106,7 +106,7 @@ func TestFoldersOfDeniedFile(t *testing.T) {
 	c, log := c.withLog()
 	c.bucket.fail(os.ErrPermission)
 	c.check(c.catalog.RecordFolders(t.Context()))
-	c.runUntil(func() bool { return strings.Contains(log.String(), "the server will try again") })
+	c.runUntil(func() bool { return strings.Contains(log.String(), "the server will retry") })
 	c.bucket.fail(nil)
 	c.runUntil(func() bool { return c.countClaims("purpose = 'data' AND state = 'current'") == 1 })
 }

@@ -266,7 +266,7 @@ func TestLogOfIncompletePurge(t *testing.T) {
 		c.finishPurges()
 	}
 	c.expect(200, "write", "owner", "/owner/tables/registered", "")
-	for _, want := range []string{"not all manifests can be read", "the metadata file is missing", "another table uses the same files"} {
+	for _, want := range []string{"some manifests cannot be read", "the metadata file is missing", "another table uses the same files"} {
 		if strings.Count(log.String(), want) != 1 {
 			t.Errorf("the log lacks %q:\n%s", want, log)
 		}

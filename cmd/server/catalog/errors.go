@@ -69,7 +69,7 @@ func responseError(err error) error {
 		response = runtime.Errorf(http.StatusInternalServerError, runtime.TypeStateUnknown,
 			"The connection to the database was lost during the commit; the change may have been applied")
 	case errors.Is(err, database.ErrBusy), errors.Is(err, database.ErrUnreachable):
-		response = runtime.Errorf(http.StatusServiceUnavailable, "", "The catalog's database is busy or unreachable; nothing was changed")
+		response = runtime.Errorf(http.StatusServiceUnavailable, "", "The catalog database is busy or unreachable; nothing was changed")
 		response.NotApplied = true
 	default:
 		return err

@@ -48,7 +48,7 @@ func newSeparator(encoded string) (separator, error) {
 	}
 	isNameCharacter := func(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) || r == '/' }
 	if strings.ContainsFunc(decoded, isNameCharacter) {
-		return separator{}, fmt.Errorf("catalog: the separator %q contains a letter, a digit or a slash, which names contain too", encoded)
+		return separator{}, fmt.Errorf("catalog: the separator %q contains a letter, digit or slash, which can also appear in names", encoded)
 	}
 	return separator{encoded: upperEscapes(encoded), decoded: decoded}, nil
 }
@@ -71,7 +71,7 @@ func (s separator) namespaceFromPath(segment string) (entry.Levels, error) {
 	for part := range strings.SplitSeq(segment, by) {
 		level, err := url.QueryUnescape(part)
 		if err != nil {
-			return nil, badRequest("Path parameter namespace is not validly encoded: %q", segment)
+			return nil, badRequest("The namespace path parameter is not properly URL-encoded: %q", segment)
 		}
 		name = append(name, level)
 	}

@@ -94,7 +94,7 @@ func TestInvalidNamespaces(t *testing.T) {
 		`{"namespace":[]}`:           "Namespace is empty",
 		`{"namespace":["a",""]}`:     "empty level",
 		`{"namespace":["a\u001fb"]}`: "0x1F",
-		`{"namespace":["a\u0000"]}`:  "not allowed",
+		`{"namespace":["a\u0000"]}`:  "invalid character",
 		`{}`:                         "/namespace",
 		`{"namespace":"a"}`:          "/namespace",
 		`{"namespace":["a"],"properties":{"b":null}}`:   "/properties/b",

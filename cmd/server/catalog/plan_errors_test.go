@@ -71,9 +71,9 @@ func TestUnknownPlans(t *testing.T) {
 	l.commit(expire)
 	task := func(text string) string { return toJSON(map[string]string{"plan-task": text}) }
 	for _, c := range []struct{ method, path, body, want string }{
-		{"GET", tablePath("t") + "/plan/x", "", "404 NoSuchPlanIdException: Plan does not exist: it was not made by this server"},
+		{"GET", tablePath("t") + "/plan/x", "", "404 NoSuchPlanIdException: Plan does not exist: it was not issued by this server"},
 		{"DELETE", tablePath("t") + "/plan/x", "", "404 NoSuchPlanIdException"},
-		{"POST", tablePath("t") + "/tasks", task("x"), "404 NoSuchPlanTaskException: Plan task does not exist: it was not made"},
+		{"POST", tablePath("t") + "/tasks", task("x"), "404 NoSuchPlanTaskException: Plan task does not exist: it was not issued"},
 		{"GET", tablePath("t") + "/plan/" + r.ID, "", "404 NoSuchPlanIdException"},
 		{"GET", tablePath("t") + "/plan/" + long.ID, "", "404 NoSuchPlanIdException: Plan does not exist: the scan cannot be planned again: its filter is too long"},
 		{"POST", tablePath("t") + "/tasks", task(r.PlanTasks[0]), "404 NoSuchPlanTaskException"},
@@ -295,7 +295,7 @@ func TestPlanOutside(t *testing.T) {
 	for i, file := range []string{outside + "/m.metadata.json", outside + "/none"} {
 		s.must(200, s.post(tablePath("t"), update(addSnapshot(i+1, file))))
 		r := s.post(tablePath("t")+"/plan", fmt.Sprintf(`{"snapshot-id":%d}`, i+1))
-		if r.status != 406 || !strings.Contains(r.message(), "outside of the locations") || !strings.Contains(r.message(), file) {
+		if r.status != 406 || !strings.Contains(r.message(), "outside the locations") || !strings.Contains(r.message(), file) {
 			t.Errorf("%s: %d %s", file, r.status, r.text)
 		}
 	}
@@ -341,7 +341,7 @@ func TestPlanWithDamagedDeletionVector(t *testing.T) {
 
 	l.removeDataFileNames(changed)
 	r := l.must(406, l.post(tablePath("t")+"/plan", `{}`))
-	if !strings.Contains(r.message(), "does not name its data file") {
+	if !strings.Contains(r.message(), "does not reference a data file") {
 		t.Error(r.message())
 	}
 	if r := l.plan("t", fmt.Sprintf(`{"snapshot-id":%d}`, before)); len(r.Tasks) != 1 {

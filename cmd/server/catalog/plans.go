@@ -120,7 +120,7 @@ func (c *Catalog) fetchPlanningResult(ctx context.Context, in generated.FetchPla
 	}
 	scan, ok := planning.ParsePlanID(in.PlanId)
 	if !ok {
-		return nil, noSuchPlan("it was not made by this server")
+		return nil, noSuchPlan("it was not issued by this server")
 	}
 	result, err := c.planScan(ctx, t, scan, c.wantsCredentials(in.XIcebergAccessDelegation))
 	if isExpiredPlan(err) {
@@ -142,7 +142,7 @@ func (c *Catalog) cancelPlanning(ctx context.Context, in generated.CancelPlannin
 	}
 	scan, ok := planning.ParsePlanID(in.PlanId)
 	if !ok {
-		return noSuchPlan("it was not made by this server")
+		return noSuchPlan("it was not issued by this server")
 	}
 	// As in scan.Table, a v1 table without a UUID gets the zero UUID.
 	id, _ := uuid.Parse(e.UUID)
@@ -168,7 +168,7 @@ func (c *Catalog) fetchScanTasks(ctx context.Context, in generated.FetchScanTask
 	}
 	task, ok := planning.ParseTask(in.Body.PlanTask)
 	if !ok {
-		return nil, noSuchPlanTask("it was not made by this server")
+		return nil, noSuchPlanTask("it was not issued by this server")
 	}
 	body, err := c.planTaskFiles(ctx, t, task)
 	if isExpiredPlan(err) {

@@ -86,7 +86,7 @@ func (c *Catalog) findCommit(ctx context.Context, commit *tables.Commit, current
 // because clients delete a commit's files after a 4xx.
 func (c *Catalog) rejectUnlessApplied(ctx context.Context, commit *tables.Commit, current *tables.Table, rejection error) error {
 	if err := c.ruleOut(ctx, commit, current); err != nil {
-		return fault.Wrap(err, fault.StateUnknown, "This commit may have been applied before: the snapshots of its time have expired")
+		return fault.Wrap(err, fault.StateUnknown, "This commit may already have been applied, but the snapshots that would confirm it have expired")
 	}
 	if response, ok := errors.AsType[*runtime.Error](responseError(rejection)); ok {
 		response.NotApplied = true // the guard can't read earlier metadata files itself

@@ -15,8 +15,8 @@ const testUUID = "11111111-1111-4111-8111-111111111111"
 // The errors for a commit that must be neither reapplied nor rejected.
 const (
 	notInEffect            = "CommitStateUnknownException: The table contains a snapshot of this commit, or was created by it, but not all"
-	transactionNotInEffect = "CommitStateUnknownException: This transaction was applied before, but not all"
-	mayHaveExpired         = "CommitStateUnknownException: This commit may have been applied before: the snapshots of its time have expired"
+	transactionNotInEffect = "CommitStateUnknownException: This transaction was already applied, but some"
+	mayHaveExpired         = "CommitStateUnknownException: This commit may already have been applied, but the snapshots that would confirm it have expired"
 	attemptWasLost         = "CommitStateUnknownException: An earlier attempt of this request was lost"
 )
 

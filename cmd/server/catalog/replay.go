@@ -92,7 +92,7 @@ func (c *Catalog) Replay(ctx context.Context, req *runtime.Request, text []byte)
 		return nil, fmt.Errorf("cannot read the summary: %w", err)
 	}
 	if s.Version != summaryVersion && s.Version != reducedStagingVersion {
-		return nil, fmt.Errorf("this release does not support version %d of summaries", s.Version)
+		return nil, fmt.Errorf("this release does not support summary version %d", s.Version)
 	}
 	body, err := c.rebuildResponse(ctx, req.Operation.ID, s)
 	return body, responseError(err)
@@ -122,7 +122,7 @@ func (c *Catalog) rebuildResponse(ctx context.Context, operation string, s repla
 		setETag(ctx, t)
 		return c.tableResult(ctx, c.db.Read(), s.id(), t, nil, credentials)
 	}
-	return nil, fmt.Errorf("operation %s has no summaries", operation)
+	return nil, fmt.Errorf("operation %s does not support summaries", operation)
 }
 
 // replayPlan replans a scan against the first attempt's metadata, since the current metadata may no

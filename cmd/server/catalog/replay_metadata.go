@@ -20,7 +20,7 @@ import (
 
 // This file stores small metadata in a response's summary, and recovers the metadata for a replay.
 
-var errNoFile = errors.New("no metadata file is left")
+var errNoFile = errors.New("no metadata file remains")
 
 // keepMetadata copies into s as much of the metadata as a record is allowed to hold.
 func (s *replaySummary) keepMetadata(ctx context.Context, metadata []byte) {

@@ -264,7 +264,7 @@ func TestLocationsOutside(t *testing.T) {
 	var log testLog
 	s, more, outside := startConfined(t, &log)
 	for _, location := range []string{outside, "file://" + outside, more + "beside", "s3://bucket/x", diskPath(s.warehouse) + "/link"} {
-		s.checkLocationRejected(t, location, "outside of the locations that this catalog may use (the warehouse and the setting catalog.locations)")
+		s.checkLocationRejected(t, location, "outside the locations that this catalog may use (the warehouse and catalog.locations)")
 	}
 	s.must(400, s.post(tablePath("t"), update(`{"action":"set-location","location":`+toJSON(outside)+`}`,
 		setProperties(map[string]string{"write.metadata.path": more + "/m"}))))

@@ -44,7 +44,7 @@ func (c *Catalog) commitTransaction(ctx context.Context, _ generated.CommitTrans
 func (c *Catalog) prepareCommits(ctx context.Context, tx *database.Tx, set *changeSet, commits []tableCommit) error {
 	stateUnknown := func(cause error) error {
 		return fault.Wrap(cause, fault.StateUnknown,
-			"This transaction was applied before, but not all of its updates are in effect")
+			"This transaction was already applied, but some of its updates are no longer in effect")
 	}
 	if err := c.readBases(ctx, tx, set); err != nil {
 		return err
@@ -95,7 +95,7 @@ func (c *Catalog) anyApplied(ctx context.Context, tx *database.Tx, set *changeSe
 	if inconclusive == nil {
 		return false, nil
 	}
-	return false, fault.Wrap(inconclusive, fault.StateUnknown, "Cannot read the table's history to find out whether this commit was applied before")
+	return false, fault.Wrap(inconclusive, fault.StateUnknown, "Cannot read the table's history to determine whether this commit was already applied")
 }
 
 // storedTable returns a table as it was before the transaction, or nil if it didn't exist.

@@ -8,7 +8,7 @@ func (s *Settings) deprecatedKeys() []Key {
 		{
 			"idempotency.when-full", "",
 			choiceValue{new(string), []string{"evict", "refuse"}},
-			"nothing is evicted: a full in-memory store refuses new keys",
+			"nothing is evicted: a full in-memory store rejects new keys",
 		},
 	}
 }
@@ -35,11 +35,11 @@ func (s *Settings) Warnings() []string {
 	}
 	if s.Auth.RulesFile != "" && s.Auth.Type == AuthNone {
 		warnings = append(warnings, `auth.rules-file is set without auth.type: requests have no principal, `+
-			`so only rules for the principal "*" apply, and they apply to everybody; set auth.type to tokens or oidc`)
+			`so only rules for the principal "*" apply, and they apply to everyone; set auth.type to tokens or oidc`)
 	}
 	if s.Auth.ClientsFile != "" && s.Auth.TokenKeyFile == "" {
-		warnings = append(warnings, "auth.clients-file is set without auth.token-key-file: a restart makes all issued tokens invalid, "+
-			`so a retry after it gets "state unknown"; set auth.token-key-file to a file with a random key`)
+		warnings = append(warnings, "auth.clients-file is set without auth.token-key-file: a restart invalidates all issued tokens, "+
+			`so a retry after a restart gets "state unknown"; set auth.token-key-file to a file that contains a random key`)
 	}
 	return append(warnings, s.storageWarnings()...)
 }

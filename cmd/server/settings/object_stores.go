@@ -64,16 +64,16 @@ func (s *Settings) storageWarnings() (warnings []string) {
 	return warnings
 }
 
-const adviceOnPrefixes = "the properties of object stores begin with s3., adls. or gcs."
+const adviceOnPrefixes = "object store properties begin with s3., adls. or gcs."
 
 // adviceForProperty explains why a property has no effect, or returns "" if it has one.
 func (s *Settings) adviceForProperty(name string) string {
 	needed := prerequisites[name]
 	if needed != "" && s.Catalog.IO[needed] == "" {
-		return "it also needs " + needed
+		return "it also requires " + needed
 	}
 	if name == iceio.ADLSManagedIdentityEnabled && !slices.Contains([]string{"true", "false"}, s.Catalog.IO[name]) {
-		return "its value must be true or false, in lower case"
+		return "its value must be true or false, in lowercase"
 	}
 	for _, store := range objectStores {
 		if slices.Contains(store.properties, withoutAccount(name)) {

@@ -115,7 +115,7 @@ func (r *Reader) ClaimsWithoutCheck(ctx context.Context) ([]Claim, error) {
 // are both time-ordered, so they can be compared.
 func (r *Reader) OldestClaimID(ctx context.Context) (id string, err error) {
 	if err := r.db.NewRaw("SELECT COALESCE(MIN(id), '') FROM iceberg_claims LIMIT 1").Scan(ctx, &id); err != nil {
-		return "", r.WrapError("read the oldest claim", err)
+		return "", r.WrapError("read oldest claim", err)
 	}
 	return id, nil
 }

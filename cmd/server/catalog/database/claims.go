@@ -167,7 +167,7 @@ func (tx *Tx) LockClaims(ctx context.Context) error {
 	// Update the row instead of only locking it. Otherwise a stricter isolation level would hide
 	// the previous holder's claims.
 	if _, err := tx.writer.ExecContext(ctx, "UPDATE iceberg_claim_lock SET changes = changes + 1 WHERE id = 1"); err != nil {
-		return tx.WrapError("lock the claims", err)
+		return tx.WrapError("lock claims", err)
 	}
 	return nil
 }
@@ -184,7 +184,7 @@ func (tx *Tx) PutClaim(ctx context.Context, c Claim) (err error) {
 		_, err = tx.writer.NewUpdate().Model(newClaimRow(c)).WherePK().Exec(ctx)
 	}
 	if err != nil {
-		return tx.WrapError("store a claim", err)
+		return tx.WrapError("store claim", err)
 	}
 	return nil
 }
@@ -197,7 +197,7 @@ func (tx *Tx) DeleteClaims(ctx context.Context, claims ...Claim) error {
 			return err
 		}
 		if _, err := tx.writer.NewDelete().Table("iceberg_claims").Where("id = ?", c.ID).Exec(ctx); err != nil {
-			return tx.WrapError("delete a claim", err)
+			return tx.WrapError("delete claim", err)
 		}
 	}
 	return nil

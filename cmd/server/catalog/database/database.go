@@ -45,7 +45,7 @@ import (
 var (
 	// ErrUnknownOutcome means that the database didn't confirm a commit. The transaction may or may
 	// not have been applied.
-	ErrUnknownOutcome = errors.New("catalog: outcome of the commit is unknown")
+	ErrUnknownOutcome = errors.New("catalog: commit outcome is unknown")
 	// ErrBusy means that every attempt was rolled back because of conflicts, or that too many
 	// changes are waiting for the same table.
 	ErrBusy = errors.New("catalog: too many conflicts with other transactions")

@@ -47,7 +47,7 @@ func (tx *Tx) ScheduleDeletion(_ context.Context, kind, location string, now tim
 func (tx *Tx) sendDeletions(ctx context.Context) error {
 	for batch := range slices.Chunk(tx.deletions, maxListLength) {
 		if _, err := tx.writer.NewInsert().Model(&batch).Exec(ctx); err != nil {
-			return tx.WrapError("schedule a deletion", err)
+			return tx.WrapError("schedule deletion", err)
 		}
 	}
 	return nil
@@ -71,7 +71,7 @@ func (d *DB) LeaseDeletions(ctx context.Context, limit int, now time.Time, lease
 	var due, leased []*Deletion
 	err := d.config.DB.NewSelect().Model(&due).Where("due_at <= ?", now.UnixMilli()).Order("due_at", "id").Limit(int64(limit)).Scan(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("read the scheduled deletions: %w", err)
+		return nil, fmt.Errorf("read scheduled deletions: %w", err)
 	}
 	for _, deletion := range due {
 		end := now.Add(lease).UnixMilli()
@@ -79,7 +79,7 @@ func (d *DB) LeaseDeletions(ctx context.Context, limit int, now time.Time, lease
 			Set("due_at = ?", end).Set("attempts = ?", deletion.Attempts+1).
 			Where("id = ?", deletion.ID).Where("due_at = ?", deletion.DueAt).Where("attempts = ?", deletion.Attempts).Exec(ctx))
 		if err != nil {
-			return leased, fmt.Errorf("lease a deletion: %w", err)
+			return leased, fmt.Errorf("lease deletion: %w", err)
 		}
 		if ok {
 			deletion.Attempts, deletion.DueAt = deletion.Attempts+1, end
@@ -95,7 +95,7 @@ func (d *DB) LeaseDeletions(ctx context.Context, limit int, now time.Time, lease
 // RemoveDeletion removes a deletion after its files were deleted.
 func (d *DB) RemoveDeletion(ctx context.Context, deletion *Deletion) error {
 	if _, err := d.config.DB.NewDelete().Table("iceberg_deletions").Where("id = ?", deletion.ID).Exec(ctx); err != nil {
-		return fmt.Errorf("remove a deletion: %w", err)
+		return fmt.Errorf("remove deletion: %w", err)
 	}
 	return nil
 }
@@ -105,7 +105,7 @@ func (d *DB) PostponeDeletion(ctx context.Context, deletion *Deletion, until tim
 	_, err := d.config.DB.NewUpdate().Table("iceberg_deletions").Set("due_at = ?", until.UnixMilli()).
 		Where("id = ?", deletion.ID).Where("attempts = ?", deletion.Attempts).Exec(ctx)
 	if err != nil {
-		return fmt.Errorf("postpone a deletion: %w", err)
+		return fmt.Errorf("postpone deletion: %w", err)
 	}
 	return nil
 }

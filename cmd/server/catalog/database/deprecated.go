@@ -26,7 +26,7 @@ func (r *Reader) EntriesAround(ctx context.Context, dir string, parents []string
 		WhereOr("substr(f.location, 1, ?0) = ?1 OR substr(f.metadata_folder, 1, ?0) = ?1", utf8.RuneCountInString(below), below).
 		Scan(ctx, &entries)
 	if err != nil {
-		return nil, r.WrapError("look for the tables and views around a folder", err)
+		return nil, r.WrapError("look for tables and views that overlap a directory", err)
 	}
 	return entries, nil
 }
@@ -37,7 +37,7 @@ func (r *Reader) EntriesAround(ctx context.Context, dir string, parents []string
 func (r *Reader) NamespaceLocations(ctx context.Context) ([]string, error) {
 	var rows []namespaceRow
 	if err := r.db.NewSelect().Model(&rows).Where("properties LIKE ?", `%"location"%`).Scan(ctx); err != nil {
-		return nil, r.WrapError("read the locations of namespaces", err)
+		return nil, r.WrapError("read namespace locations", err)
 	}
 	var locations []string
 	for _, row := range rows {
@@ -66,7 +66,7 @@ func (r *Reader) EntriesMovedFrom(ctx context.Context, dir string, parents []str
 		WhereOr("substr(f.location, 1, ?) = ?", utf8.RuneCountInString(dir)+1, dir+"/").
 		Scan(ctx, &entries)
 	if err != nil {
-		return nil, r.WrapError("look for the tables and views that have left a folder", err)
+		return nil, r.WrapError("look for tables and views that previously used a directory", err)
 	}
 	return entries, nil
 }

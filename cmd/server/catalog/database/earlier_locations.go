@@ -14,7 +14,7 @@ import (
 func (r *Reader) LocationOf(ctx context.Context, e *Entry) (string, error) {
 	var row Folders
 	if _, err := r.find(ctx, &row, Unlocked, "entry_id = ?", e.ID); err != nil {
-		return "", r.WrapError("read the location of an entry", err)
+		return "", r.WrapError("read entry location", err)
 	}
 	return row.Location, nil
 }
@@ -33,7 +33,7 @@ func (tx *Tx) AddEarlierLocation(ctx context.Context, e *Entry, location string)
 func (r *Reader) EarlierLocations(ctx context.Context, e *Entry) ([]Folders, error) {
 	var rows []Folders
 	if err := r.db.NewSelect().Model(&rows).Where("metadata_folder = ?", e.ID).Scan(ctx); err != nil {
-		return nil, r.WrapError("read the earlier locations of an entry", err)
+		return nil, r.WrapError("read previous entry locations", err)
 	}
 	return rows, nil
 }

@@ -117,7 +117,7 @@ func (r *Reader) EntryNames(ctx context.Context, n *Namespace, kind Kind, after 
 func (r *Reader) HasEntries(ctx context.Context, n *Namespace) (bool, error) {
 	exists, err := r.db.NewSelect().Model((*Entry)(nil)).Where("namespace_id = ?", n.ID).Exists(ctx)
 	if err != nil {
-		return false, r.WrapError("look for entries of the namespace", err)
+		return false, r.WrapError("look for entries in namespace", err)
 	}
 	return exists, nil
 }
@@ -197,7 +197,7 @@ func (r *Reader) EntriesInFolders(ctx context.Context, dirs []string, below stri
 	}
 	var entries []*LocatedEntry
 	if err := q.Scan(ctx, &entries); err != nil {
-		return nil, r.WrapError("look for the tables and views in folders", err)
+		return nil, r.WrapError("look for tables and views in directories", err)
 	}
 	return entries, nil
 }
@@ -205,7 +205,7 @@ func (r *Reader) EntriesInFolders(ctx context.Context, dirs []string, below stri
 func (tx *Tx) insertDirs(ctx context.Context, e *Entry) error {
 	e.Folders.EntryID = e.ID
 	if _, err := tx.writer.NewInsert().Model(&e.Folders).Exec(ctx); err != nil {
-		return tx.WrapError("insert folders", err)
+		return tx.WrapError("insert directories", err)
 	}
 	return nil
 }
@@ -223,7 +223,7 @@ func (tx *Tx) ReplaceFolders(ctx context.Context, e *Entry) error {
 
 func (tx *Tx) removeDirs(ctx context.Context, e *Entry) error {
 	if _, err := tx.writer.NewDelete().Table("iceberg_folders").Where("entry_id = ?", e.ID).Exec(ctx); err != nil {
-		return tx.WrapError("delete folders", err)
+		return tx.WrapError("delete directories", err)
 	}
 	return nil
 }

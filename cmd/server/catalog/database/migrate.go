@@ -57,8 +57,8 @@ func checkNoJDBCCatalog(ctx context.Context, db *bun.DB) error {
 	case err != nil && !d.IsMissingTable(err):
 		return fmt.Errorf("catalog: read the columns of iceberg_tables: %w", err)
 	case slices.Contains(columns, "table_namespace"):
-		return errors.New("the table iceberg_tables belongs to Iceberg's JDBC catalog or to PyIceberg's SQL catalog, " +
-			"and the database was not changed; use another database or schema, and add the existing tables with registerTable")
+		return errors.New("the iceberg_tables table belongs to Iceberg's JDBC catalog or PyIceberg's SQL catalog, " +
+			"so the database was left unchanged; use another database or schema, and add the existing tables with registerTable")
 	}
 	return nil
 }

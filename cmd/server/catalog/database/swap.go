@@ -30,7 +30,7 @@ func (tx *Tx) Swap(ctx context.Context, e *Entry, metadataLocation, uuid string)
 	}
 	swapped, err := sqlpool.HasChangedRow(tx.writer.ExecContext(ctx, "?", bun.Safe(tx.pool.Format(swapStatement(e, metadataLocation, uuid)))))
 	if err != nil {
-		return false, tx.WrapError("replace the metadata location", err)
+		return false, tx.WrapError("replace metadata location", err)
 	}
 	return swapped, nil
 }

@@ -66,7 +66,7 @@ func (tx *Tx) endTurns() {
 func (t *turns) await(ctx context.Context, key string) (release func(), err error) {
 	q := t.join(key)
 	if q == nil {
-		return nil, fmt.Errorf("%w: %d changes wait for the same table or view", ErrBusy, maxQueueLength)
+		return nil, fmt.Errorf("%w: %d changes are already queued for the same table or view", ErrBusy, maxQueueLength)
 	}
 	waiting, cancel := context.WithTimeout(ctx, maxTurnWait)
 	defer cancel()
@@ -74,7 +74,7 @@ func (t *turns) await(ctx context.Context, key string) (release func(), err erro
 	case q.turn <- struct{}{}:
 	case <-waiting.Done():
 		t.leave(key, q)
-		return nil, fmt.Errorf("%w: wait for earlier changes of the same table or view: %w", ErrBusy, waiting.Err())
+		return nil, fmt.Errorf("%w: wait for earlier changes to the same table or view: %w", ErrBusy, waiting.Err())
 	}
 	q.pauseAfterStreak(ctx)
 	start := time.Now()

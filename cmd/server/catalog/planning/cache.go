@@ -147,7 +147,7 @@ func (l *lease) use(key cacheKey) (_ *item, isNew bool) {
 }
 
 func (l *lease) build(it *item, build func(*item) error) {
-	it.err = errors.New("planning has panicked")
+	it.err = errors.New("planning panicked")
 	defer func() {
 		c := l.cache
 		c.mu.Lock()

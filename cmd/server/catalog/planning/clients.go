@@ -59,7 +59,7 @@ func (p *Plan) checkRewrite(e *expression, spec *partitioning, evaluate evaluato
 		maySkip = !isNested || p.columns.required[e.source.ID] && bytes.Contains(e.text, []byte(`"is-null"`))
 	}
 	if maySkip {
-		return unsupportedError("Java may skip a planned file by the filter on %q, and a scan of all columns may be a rewrite that loses these rows",
+		return unsupportedError("Java may skip a planned file because of the filter on %q, which would lose rows if this scan of all columns is part of a rewrite",
 			p.columns.fullName(e.source))
 	}
 	return nil
@@ -93,13 +93,13 @@ func (p *Plan) checkResidual(e *expression, spec *partitioning) error {
 	current, err := p.currentColumns.find(name)
 	switch isIdentity := spec.identityOf(old.ID) != nil; {
 	case err != nil || current.ID != old.ID:
-		return unsupportedError("the column %q of the filter was renamed or dropped later, and Java looks for it in the current schema", name)
+		return unsupportedError("filter column %q was later renamed or dropped, and Java looks for it in the current schema", name)
 	case p.currentColumns.required[old.ID] && !p.columns.required[old.ID]:
-		return unsupportedError("the column %q of the filter became required later, and Java would ignore its nulls", name)
+		return unsupportedError("filter column %q was later made required, and Java would ignore its nulls", name)
 	case isIdentity && isFloat(old.Type) && old.Type != current.Type:
-		return unsupportedError("the partition column %q of the filter became a double later, and Java would round the filter differently", name)
+		return unsupportedError("the filter's partition column %q was later promoted to double, and Java would round the filter differently", name)
 	case isIdentity && e.transformed:
-		return unsupportedError("Java ignores a transform in a filter on the partition column %q, also in its own plans; compare the column itself", name)
+		return unsupportedError("Java ignores a transform in a filter on partition column %q, even when it plans the scan itself; filter on the column directly", name)
 	}
 	return nil
 }
@@ -108,7 +108,7 @@ func (p *Plan) checkResidual(e *expression, spec *partitioning) error {
 // An update would then store those nulls.
 func (p *Plan) checkLineage(data *entry) error {
 	if p.scan.Lineage && data.file.FirstRowID() != nil {
-		return unsupportedError("the column %s needs the sequence numbers of files, which a plan cannot contain", iceberg.LastUpdatedSequenceNumberColumnName)
+		return unsupportedError("column %s requires file sequence numbers, which a plan cannot include", iceberg.LastUpdatedSequenceNumberColumnName)
 	}
 	return nil
 }
@@ -118,7 +118,7 @@ func (p *Plan) checkLineage(data *entry) error {
 func checkDeleteKeys(keys []int, data *entry) error {
 	for _, id := range keys {
 		if field := data.spec.identityOf(id); field != nil && field.clientType == nil && data.partition[field.FieldID] != nil {
-			return unsupportedError("equality deletes use the dropped column of the partition field %q", field.Name)
+			return unsupportedError("equality deletes use the dropped source column of partition field %q", field.Name)
 		}
 	}
 	return nil
@@ -151,7 +151,7 @@ func (p *Plan) safePartitionValues(data *entry) (int, error) {
 		if lacksCounts {
 			return i, nil
 		}
-		return 0, unsupportedError("the file %s lacks the column of the partition field %q, and PyIceberg misreads partition values of type %s",
+		return 0, unsupportedError("file %s lacks the source column of partition field %q, and PyIceberg misreads partition values of type %s",
 			data.file.FilePath(), field.Name, field.clientType)
 	}
 	return len(data.spec.fields), nil

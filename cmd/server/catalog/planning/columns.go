@@ -74,7 +74,7 @@ func (c *columns) find(name string) (*iceberg.NestedField, error) {
 	}
 	id, exists := c.ids[key]
 	if exists && id == ambiguous {
-		return nil, fmt.Errorf("column %q is ambiguous: several columns have this name in a different case", name)
+		return nil, fmt.Errorf("column %q is ambiguous: it matches several columns whose names differ only in case", name)
 	}
 	column, _ := c.schema.FindFieldByID(id)
 	if !exists {

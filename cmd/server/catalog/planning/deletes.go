@@ -63,7 +63,7 @@ func (p *Plan) indexDeletes(ctx context.Context, all []manifest) (*deleteIndex, 
 	index := &deleteIndex{byPartition: map[string][]*deleteEntry{}}
 	err := p.visitEntries(ctx, all, func(e *entry) error {
 		if table.IsDeletionVector(e.file) && e.file.ReferencedDataFile() == nil {
-			return unsupportedError("the deletion vector in %s does not name its data file", e.file.FilePath())
+			return unsupportedError("the deletion vector in %s does not reference a data file", e.file.FilePath())
 		}
 		if err := cmp.Or(e.checkSequence(), p.memory.reserve(ctx, index.add(e, p.columns))); err != nil {
 			return err
@@ -153,7 +153,7 @@ func (index *deleteIndex) findByPath(data *entry) (found []int, hasVector bool, 
 		switch d := index.byPath[i]; {
 		case d.sequence < data.sequence:
 		case d.isVector && hasVector:
-			return nil, false, unsupportedError("the data file %s has several deletion vectors", data.file.FilePath())
+			return nil, false, unsupportedError("data file %s has multiple deletion vectors", data.file.FilePath())
 		case d.isVector:
 			found, hasVector = []int{int(d.id)}, true
 		case !hasVector:

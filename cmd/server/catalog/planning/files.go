@@ -21,7 +21,7 @@ import (
 const maxResiduals = 1 << 30
 
 // errEnoughRows stops the search for files early.
-var errEnoughRows = errors.New("the files have the requested rows")
+var errEnoughRows = errors.New("found enough files for the requested rows")
 
 // entry is a data file or a delete file in a manifest.
 type entry struct {
@@ -36,7 +36,7 @@ type entry struct {
 
 func (e *entry) checkSequence() error {
 	if e.sequence < 0 {
-		return fault.New(fault.Unsupported, "the file %s has no sequence number", e.file.FilePath())
+		return fault.New(fault.Unsupported, "file %s has no sequence number", e.file.FilePath())
 	}
 	return nil
 }
@@ -77,7 +77,7 @@ func (p *Plan) findFiles(ctx context.Context, data []manifest) (*fileList, error
 		}
 		filter := files.residuals[file.Residual]
 		if residualsSize += int64(filter.size); residualsSize > maxResiduals {
-			return unsupportedError("the plan would repeat the filter for each file, in more than %d MiB", maxResiduals>>20)
+			return unsupportedError("repeating the filter for each file in the plan would take more than %d MiB", maxResiduals>>20)
 		}
 		if err := files.add(ctx, p.memory, file); err != nil {
 			return err

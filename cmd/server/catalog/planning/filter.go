@@ -36,7 +36,7 @@ type filter struct {
 // countLiterals adds n to the literal count, and returns an error if that exceeds maxLiterals.
 func (f *filter) countLiterals(n int) error {
 	if f.literals += n; f.literals > maxLiterals {
-		return unsupportedError("the filter has more than %d literals, with those for partition fields", maxLiterals)
+		return unsupportedError("the filter has more than %d literals, counting those derived for partition fields", maxLiterals)
 	}
 	return nil
 }
@@ -51,7 +51,7 @@ func parseFilter(text json.RawMessage, columns *columns, readsAllRows bool) (*fi
 		return parsed, nil
 	}
 	if len(text) > maxFilterSize {
-		return nil, fieldError("filter", "has %d bytes; the limit is %d. %s", len(text), maxFilterSize, useClientPlanning)
+		return nil, fieldError("filter", "is %d bytes long; the limit is %d. %s", len(text), maxFilterSize, useClientPlanning)
 	}
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.UseNumber()
@@ -207,7 +207,7 @@ func (c *comparison) parseLiterals(value any) (literalsJSON string, _ error) {
 		return "", nil
 	case iceberg.OpStartsWith, iceberg.OpNotStartsWith:
 		if c.column.Type != (iceberg.StringType{}) && c.column.Type != (iceberg.BinaryType{}) {
-			return "", fmt.Errorf("%s needs a string, not %s", c.operation, c.column.Type)
+			return "", fmt.Errorf("%s requires a string, not %s", c.operation, c.column.Type)
 		}
 	case iceberg.OpIn, iceberg.OpNotIn:
 		if values, isList = value.([]any); !isList {

@@ -164,7 +164,7 @@ func checkCounts(all []manifest, limit int64, noun string) error {
 	var total int64
 	for _, m := range all {
 		if total += m.files(); m.files() > manifests.MaxRecords {
-			return unsupportedError("the manifest %s has more than %d files", m.FilePath(), manifests.MaxRecords)
+			return unsupportedError("manifest %s has more than %d files", m.FilePath(), manifests.MaxRecords)
 		}
 	}
 	if total > limit {

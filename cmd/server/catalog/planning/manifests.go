@@ -43,7 +43,7 @@ func (r *manifestReader) readList(ctx context.Context, files iceio.IO, snapshot 
 		}
 	}
 	if len(list) > r.maxManifests {
-		return nil, unsupportedError("it has %d manifests, more than %d", len(list), r.maxManifests)
+		return nil, unsupportedError("it has %d manifests; the limit is %d", len(list), r.maxManifests)
 	}
 	return list, err
 }

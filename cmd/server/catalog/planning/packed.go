@@ -60,10 +60,10 @@ type block struct {
 func (p *packed[T]) add(ctx context.Context, memory *lease, value *T) error {
 	line, err := json.Marshal(value)
 	if err != nil {
-		return fmt.Errorf("encode a file: %w", err)
+		return fmt.Errorf("encode file: %w", err)
 	}
 	if len(line) > maxPartSize {
-		return unsupportedError("the description of one file has more than %d MiB", maxPartSize>>20)
+		return unsupportedError("the entry for a single file exceeds %d MiB", maxPartSize>>20)
 	}
 	p.count++
 	if p.pending = append(append(p.pending, line...), '\n'); len(p.pending) < blockSize {

@@ -39,7 +39,7 @@ func (p *Plan) encodeFiles(from, to, maxFiles int) (part generated.ScanTasks, _ 
 			return part, err
 		}
 		if !fits && len(e.tasks) == 0 {
-			return part, p.scan.planError(unsupportedError("the list of one data file's delete files has more than %d MiB", maxPartDeletes>>20))
+			return part, p.scan.planError(unsupportedError("the list of delete files for a single data file exceeds %d MiB", maxPartDeletes>>20))
 		}
 		if !fits {
 			break
@@ -57,7 +57,7 @@ func (p *Plan) encodeFiles(from, to, maxFiles int) (part generated.ScanTasks, _ 
 func (p *Plan) addExactTasks(part *generated.ScanTasks, from, to int) error {
 	for left := maxTasks(len(p.scan.Filter)); from < to; left-- {
 		if left == 0 {
-			return p.scan.planError(unsupportedError("its plan tasks do not fit into one response, as DuckDB requires"))
+			return p.scan.planError(unsupportedError("its plan tasks do not fit in a single response, which DuckDB requires"))
 		}
 		next, err := p.encodeFiles(from, to, to-from)
 		if err != nil {

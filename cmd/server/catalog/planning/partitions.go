@@ -47,7 +47,7 @@ func (p *Plan) partitioningOf(m iceberg.ManifestFile) (_ *partitioning, err erro
 func (p *Plan) newPartitioning(id int) (*partitioning, error) {
 	spec := p.source.Table.PartitionSpecByID(id)
 	if spec == nil {
-		return nil, fault.New(fault.Unsupported, "a manifest has the unknown partition spec %d", id)
+		return nil, fault.New(fault.Unsupported, "a manifest references unknown partition spec %d", id)
 	}
 	result := &partitioning{id: id, projections: map[*comparison][]projection{}}
 	for position, field := range spec.Fields() {

@@ -137,10 +137,10 @@ func TestScansThatClientsMisread(t *testing.T) {
 		client           planning.Client
 		want             string
 	}{
-		{evolved("c2", "old", "false"), equal, planning.Java, "renamed or dropped later"},
+		{evolved("c2", "old", "false"), equal, planning.Java, "later renamed or dropped"},
 		{evolved("c2", "old", "false"), equal, planning.OtherClient, equal},
 		{evolved("new", "c2", "false"), predicate("eq", "c1", `,"value":7`), planning.Java, `"residual-filter":true`},
-		{evolved("c1", "c2", "true"), equal, planning.Java, "became required"},
+		{evolved("c1", "c2", "true"), equal, planning.Java, "later made required"},
 		{text, bucket, planning.Java, "ignores a transform"},
 		{strings.Replace(text, "identity", "bucket[8]", 1), bucket, planning.Java, `"file-scan-tasks":[]`},
 		{text, equal + `,"select":["c1","c2"]`, planning.Java, `"transform":"identity"`},

@@ -76,7 +76,7 @@ func (r *Request) ResolveTable(metadata Table) (*Scan, error) {
 		scan.Snapshot = &snapshot.SnapshotID
 		if id := snapshot.SchemaID; r.UseSnapshotSchema && id != nil {
 			if schema = findSchema(metadata, *id); schema == nil {
-				return nil, fieldError("use-snapshot-schema", "the schema %d of snapshot %d does not exist", *id, snapshot.SnapshotID)
+				return nil, fieldError("use-snapshot-schema", "schema %d of snapshot %d does not exist", *id, snapshot.SnapshotID)
 			}
 		}
 	}

@@ -17,7 +17,7 @@ import (
 // empty fields.
 const maxPolicy = 2048 - 64
 
-var errTooLong = errors.New("the names of the folders are too long for a policy")
+var errTooLong = errors.New("the directory paths are too long to fit in a policy")
 
 // policyDialect describes the policies that an object store understands.
 type policyDialect struct {
@@ -77,13 +77,13 @@ func (d policyDialect) policy(dirs []directory, writable bool) (string, error) {
 func (d policyDialect) keyPattern(f directory) (string, error) {
 	switch {
 	case !bucketName.MatchString(f.bucket):
-		return "", errors.New("the name of the bucket is invalid")
+		return "", errors.New("the bucket name is invalid")
 	case f.key == "":
 		return "*", nil
 	case d.isAWS:
 		return awsEscaper.Replace(f.key) + "/*", nil
 	case special.MatchString(f.key): // MinIO treats the * in "${*}" as a wildcard
-		return "", fmt.Errorf("a policy of this object store cannot contain %q as text", special.FindString(f.key))
+		return "", fmt.Errorf("this object store's policies cannot contain a literal %q", special.FindString(f.key))
 	}
 	return f.key + "/*", nil
 }

@@ -70,17 +70,17 @@ func NewS3(ctx context.Context, config Config, fileIO map[string]string) (*S3, e
 		return nil, fmt.Errorf("the role must be an ARN such as arn:aws:iam::123456789012:role/tables, not %q", config.Role)
 	}
 	if config.Lifetime = cmp.Or(config.Lifetime, time.Hour); config.Lifetime < MinLifetime || config.Lifetime > MaxLifetime {
-		return nil, fmt.Errorf("the lifetime must be from %v to %v, not %v", MinLifetime, MaxLifetime, config.Lifetime)
+		return nil, fmt.Errorf("the lifetime must be between %v and %v, not %v", MinLifetime, MaxLifetime, config.Lifetime)
 	}
 	if config.Now == nil {
 		config.Now = time.Now
 	}
 	sdk, err := ices3.ParseAWSConfig(ctx, fileIO)
 	if err != nil {
-		return nil, fmt.Errorf("read the properties of S3: %w", err)
+		return nil, fmt.Errorf("read S3 properties: %w", err)
 	}
 	if sdk.Region == "" {
-		return nil, errors.New("the region is unknown: set the property s3.region or the variable AWS_REGION")
+		return nil, errors.New("the region is unknown: set the s3.region property or the AWS_REGION environment variable")
 	}
 	endpoint := cmp.Or(fileIO[iceio.S3EndpointURL], os.Getenv("AWS_S3_ENDPOINT"), os.Getenv("AWS_ENDPOINT_URL_S3"), aws.ToString(sdk.BaseEndpoint))
 	s := &S3{config: config, dialect: policyDialect{partition: "aws"}}

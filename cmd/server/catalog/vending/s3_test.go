@@ -138,7 +138,7 @@ func TestPackedPolicyTooLarge(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = s.Vend(t.Context(), catalog.Storage{Location: "s3://b/t"})
-	if !fault.Is(err, fault.Forbidden) || !strings.Contains(err.Error(), "118%") || !strings.Contains(err.Error(), "Use shorter folders") {
+	if !fault.Is(err, fault.Forbidden) || !strings.Contains(err.Error(), "118%") || !strings.Contains(err.Error(), "Use shorter directory paths") {
 		t.Error(err)
 	}
 }

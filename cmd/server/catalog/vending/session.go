@@ -46,11 +46,11 @@ func (s *S3) session(ctx context.Context, key sessionKey) (session, error) {
 	defer cancel()
 	out, err := s.sts.AssumeRole(ctx, in)
 	if err != nil {
-		return session{}, fmt.Errorf("assume the role %s: %w", s.config.Role, err)
+		return session{}, fmt.Errorf("assume role %s: %w", s.config.Role, err)
 	}
 	c := out.Credentials
 	if c == nil || c.AccessKeyId == nil || c.SecretAccessKey == nil || c.SessionToken == nil || c.Expiration == nil {
-		return session{}, errors.New("the response of STS has no complete credentials")
+		return session{}, errors.New("the STS response has missing or incomplete credentials")
 	}
 	issued := session{*c.AccessKeyId, *c.SecretAccessKey, *c.SessionToken, *c.Expiration, now.Add(c.Expiration.Sub(now) / 4)}
 	s.sessions.Add(key, issued)
@@ -79,8 +79,8 @@ func packedSizeError(err error) error {
 	if match := percentage.FindStringSubmatch(err.Error()); match != nil {
 		size = match[1]
 	}
-	return fmt.Errorf("the compressed policy for the table's folders needs %s of the space that the token service allows (PackedPolicyTooLarge). "+
-		"Use shorter folders, or end the claim on an earlier folder with release-claim", size)
+	return fmt.Errorf("the compressed policy for the table's directories takes %s of the space that the token service allows (PackedPolicyTooLarge). "+
+		"Use shorter directory paths, or release the claim on a former directory with release-claim", size)
 }
 
 // stsError assigns a fault.Kind to an STS error. The original error appears only in the log.
@@ -95,7 +95,7 @@ func stsError(location string, err error) error {
 		return forbiddenError(location, packedSizeError(err))
 	case "AccessDenied", "InvalidClientTokenId", "SignatureDoesNotMatch", "ExpiredToken", "RegionDisabledException",
 		"ValidationError", "InvalidParameterValue", "MalformedPolicyDocument":
-		return fault.Wrap(err, fault.Denied, "Cannot issue credentials for %s: the token service refuses this server (%s)", location, code)
+		return fault.Wrap(err, fault.Denied, "Cannot issue credentials for %s: the token service rejected this server's request (%s)", location, code)
 	}
 	if errors.Is(err, context.Canceled) {
 		return err

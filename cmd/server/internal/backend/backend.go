@@ -186,7 +186,7 @@ func checkScheme(location string) error {
 // aren't in the spec are counted as "other".
 func newMetricsReportCounter(t *telemetry.Telemetry) (func(context.Context, string), error) {
 	counter, err := t.Meter().Int64Counter("onceberg.catalog.reports",
-		metric.WithDescription("Metrics reports of clients."))
+		metric.WithDescription("Metrics reports received from clients."))
 	if err != nil {
 		return nil, fmt.Errorf("metrics: %w", err)
 	}

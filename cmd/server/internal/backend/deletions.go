@@ -19,7 +19,7 @@ const countTimeout = time.Second
 // miss, because their attempts are hours apart.
 func observeFailingDeletions(t *telemetry.Telemetry, db *bun.DB, now func() time.Time) error {
 	_, err := t.Meter().Int64ObservableGauge("onceberg.catalog.failing_deletions",
-		metric.WithDescription("Purges of tables and deletions of old metadata files that have failed, and have not succeeded since."),
+		metric.WithDescription("Table purges and deletions of old metadata files that have failed and not yet succeeded."),
 		metric.WithInt64Callback(func(ctx context.Context, o metric.Int64Observer) error {
 			ctx, cancel := context.WithTimeout(ctx, countTimeout)
 			defer cancel()

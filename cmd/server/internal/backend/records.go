@@ -132,14 +132,14 @@ func openMemoryRecords(i settings.Idempotency, t *telemetry.Telemetry, log *slog
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("metrics: %w", err), m.Close())
 	}
-	log.Warn("idempotency records are in memory, so a restart deletes them; set idempotency.store-type to sql to keep them")
+	log.Warn("idempotency records are kept in memory and will be lost on restart; set idempotency.store-type to sql to persist them")
 	return &Records{Store: m, Ready: alwaysReady}, nil
 }
 
 // startPurging deletes expired records every interval until stop is called.
 func startPurging(s store.Store, interval time.Duration, t *telemetry.Telemetry, log *slog.Logger) (stop func(), err error) {
 	meter := t.Meter()
-	purged, err1 := meter.Int64Counter("onceberg.store.purged", metric.WithDescription("Expired records that this node has deleted."))
+	purged, err1 := meter.Int64Counter("onceberg.store.purged", metric.WithDescription("Expired records deleted by this node."))
 	failures, err2 := meter.Int64Counter("onceberg.store.purge.failures", metric.WithDescription("Failed attempts to delete expired records."))
 	if err := errors.Join(err1, err2); err != nil {
 		return nil, fmt.Errorf("metrics: %w", err)

@@ -41,12 +41,12 @@ func newMigrateCommand(file *string) *cobra.Command {
 			fmt.Fprintln(cmd.OutOrStdout(), "the tables are up to date")
 			refused, err := backend.CheckFolders(cmd.Context(), s, log)
 			for _, dir := range refused {
-				fmt.Fprintf(cmd.OutOrStdout(), "no credentials for %q of %q: %q\n", dir.Location, dir.Owner, dir.Reason)
+				fmt.Fprintf(cmd.OutOrStdout(), "no credentials for %q of %q: %q", dir.Location, dir.Owner, dir.Reason)
 			}
 			// Migration jobs often run without storage credentials, so this is only a warning.
 			if errors.Is(err, backend.ErrNoStorageAccess) {
-				log.WarnContext(cmd.Context(), "not all folders were checked; the nodes check the rest in the background. "+
-					"If they have the same keys, allow them to list and read these folders, or requests for the tables get 503", slog.Any("cause", err))
+				log.WarnContext(cmd.Context(), "some directories were not checked; the nodes will check them in the background. "+
+					"If the nodes use the same storage credentials, allow them to list and read these directories, or requests for the affected tables will fail with 503", slog.Any("cause", err))
 			} else if err != nil {
 				return markFailure(fmt.Errorf("some directories could not be checked; rerun the command, or let the nodes check the rest: %w", err))
 			}

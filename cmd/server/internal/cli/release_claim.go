@@ -12,7 +12,7 @@ import (
 
 func newReleaseClaimCommand(file *string) *cobra.Command {
 	return &cobra.Command{
-		Use:   "release-claim CLAIM|FOLDER",
+		Use:   "release-claim CLAIM|DIRECTORY",
 		Short: "Release the claim on a directory that a table no longer uses",
 		Long: "release-claim releases a claim held by a staged or dropped table, or a claim on a table's\n" +
 			"former directory. Identify the claim by the ID from an error message, or by its directory if\n" +

@@ -41,7 +41,7 @@ func MayBeRunning(d *database.Deletion, now time.Time) bool {
 func CountFailing(ctx context.Context, db *bun.DB, now time.Time) (int64, error) {
 	count, err := db.NewSelect().Table("iceberg_deletions").Where("attempts > 1 OR due_at > ?", now.Add(longestLease).UnixMilli()).Count(ctx)
 	if err != nil {
-		return 0, fmt.Errorf("count the failing deletions: %w", err)
+		return 0, fmt.Errorf("count failing deletions: %w", err)
 	}
 	return count, nil
 }

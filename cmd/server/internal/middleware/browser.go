@@ -28,12 +28,12 @@ func RefuseWebPages(s *settings.Settings) echo.MiddlewareFunc {
 		return func(c echo.Context) error {
 			r := c.Request()
 			if withoutAuth && origins.Check(r) != nil {
-				return runtime.Errorf(http.StatusForbidden, "", "Web pages of other origins must not use this server")
+				return runtime.Errorf(http.StatusForbidden, "", "Cross-origin requests from web pages are not allowed")
 			}
 			host := requestHost(r)
 			allowed := func(name string) bool { return strings.EqualFold(name, host) }
 			if checksHost && !isLoopback(host) && !slices.ContainsFunc(s.AllowedHosts, allowed) {
-				return runtime.Errorf(http.StatusForbidden, "", "The host name %.100q is not in the server's setting allowed-hosts", host)
+				return runtime.Errorf(http.StatusForbidden, "", "Host %.100q is not listed in the server's allowed-hosts setting", host)
 			}
 			return next(c)
 		}

@@ -56,9 +56,9 @@ func New(ctx context.Context, s *settings.Settings, version string, timing Timin
 		log.Warn(warning)
 	}
 	if !s.Idempotency.Enabled {
-		log.Info("idempotency is off: the server ignores Idempotency-Key headers, and applies a retried mutation again; set idempotency.enabled to turn it on")
+		log.Info("idempotency is off: the server ignores Idempotency-Key headers, so a retried mutation is applied again; set idempotency.enabled to turn it on")
 	} else if !s.AdvertisesKeys() {
-		log.Info("the server honours Idempotency-Key headers, but does not ask clients to send them; set idempotency.advertise when all nodes have idempotency.enabled")
+		log.Info("the server honors Idempotency-Key headers but does not ask clients to send them; set idempotency.advertise once all nodes have idempotency.enabled")
 	}
 	defer func() {
 		if err != nil {
@@ -85,7 +85,7 @@ func New(ctx context.Context, s *settings.Settings, version string, timing Timin
 		return n, err
 	}
 	n.health = &health{log: log, timeout: timing.ReadyTimeout, checks: []readinessCheck{
-		{"the catalog's database is unavailable", n.backend.CheckDatabase},
+		{"the catalog database is unavailable", n.backend.CheckDatabase},
 		{"the idempotency store is unavailable", n.records.Ready},
 	}}
 	handler, err := newHandler(s, n)

@@ -43,7 +43,7 @@ func (n *Node) authorize() func(context.Context, *runtime.Request) error {
 	return func(ctx context.Context, req *runtime.Request) error {
 		if req.Operation.ID == tokenOperation && !n.auth.HasTokenEndpoint() {
 			return runtime.Errorf(http.StatusNotImplemented, "",
-				"This server issues no tokens. Set oauth2-server-uri of the client to a server that does")
+				"This server does not issue tokens. Set the client's oauth2-server-uri to a server that does")
 		}
 		err := authorize(ctx, req)
 		if refusal, ok := errors.AsType[*runtime.Error](err); ok && refusal.Status == http.StatusForbidden {

@@ -130,7 +130,7 @@ func (s *Source) loadIfStable(ctx context.Context, log *slog.Logger, othersChang
 		return
 	}
 	if err := s.loadSeen(s.inPlace || isOpen); err != nil {
-		log.ErrorContext(ctx, "a changed file is not valid; its previous content stays in effect", slog.Any("error", err))
+		log.ErrorContext(ctx, "a changed file is invalid; its previous content stays in effect", slog.Any("error", err))
 		return
 	}
 	log.InfoContext(ctx, "loaded a changed file", slog.String("key", s.key))

@@ -28,7 +28,7 @@ type RequestMetrics struct {
 func NewRequestMetrics(t *Telemetry) (*RequestMetrics, error) {
 	meter := t.Meter()
 	inFlight, err1 := meter.Int64UpDownCounter("onceberg.http.requests.in_flight",
-		metric.WithDescription("Catalog requests that are running."))
+		metric.WithDescription("Catalog requests in flight."))
 	duration, err2 := meter.Float64Histogram("onceberg.http.request.duration", metric.WithUnit("s"),
 		metric.WithDescription("Duration of catalog requests, with and without a key."),
 		metric.WithExplicitBucketBoundaries(.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60))

@@ -80,7 +80,7 @@ func (t *Telemetry) startTracing(ctx context.Context, endpoint, version string, 
 		return fmt.Errorf("tracing.otlp-endpoint: %w", err)
 	}
 	otel.SetErrorHandler(otel.ErrorHandlerFunc(func(err error) {
-		log.Warn("metrics or traces could not be exported; if this persists, check that tracing.otlp-endpoint is a port for OTLP over HTTP, and not for gRPC",
+		log.Warn("failed to export metrics or traces; if this persists, check that tracing.otlp-endpoint is an OTLP/HTTP endpoint, not a gRPC one",
 			slog.Any("cause", err))
 	}))
 	batcher := sdktrace.NewBatchSpanProcessor(exporter)

@@ -75,10 +75,10 @@ func TestCompressedManifestLists(t *testing.T) {
 	zstandard := ocf.MustZstdCodec(nil, nil)
 	defer zstandard.Close()
 	for name, test := range map[string]struct{ content, message string }{
-		"long paths with deflate":     {avroFile(t, ocf.DeflateCodec(1), path, longPath, 600), "bytes when it is decoded"},
-		"long paths with zstd":        {avroFile(t, zstandard, path, longPath, 6000), "bytes when it is decoded"},
+		"long paths with deflate":     {avroFile(t, ocf.DeflateCodec(1), path, longPath, 600), "bytes when decoded"},
+		"long paths with zstd":        {avroFile(t, zstandard, path, longPath, 6000), "bytes when decoded"},
 		"many items in a record":      {avroFile(t, ocf.SnappyCodec(), summaries, items(30<<20), 1), "list items in a record"},
-		"many items in small records": {avroFile(t, zstandard, summaries, items(100_000), 1000), "bytes when it is decoded"},
+		"many items in small records": {avroFile(t, zstandard, summaries, items(100_000), 1000), "bytes when decoded"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			attack{

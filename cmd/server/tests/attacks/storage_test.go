@@ -63,7 +63,7 @@ func checkStoredFiles(s *server) {
 			"no JSON":     {func(file string) error { return os.WriteFile(file, []byte("{"), 0o600) }, 500, "Internal server error"},
 			"broken gzip": {func(file string) error { return os.WriteFile(file, []byte{0x1f, 0x8b}, 0o600) }, 500, "decompress"},
 			"folder":      {func(file string) error { return os.Mkdir(file, 0o700) }, 500, "not a regular file"},
-			"link":        {func(file string) error { return os.Symlink(outside, file) }, 500, "outside of the locations"},
+			"link":        {func(file string) error { return os.Symlink(outside, file) }, 500, "locations that this catalog may use"},
 		} {
 			file := s.want(200, s.do("GET", path, "")).metadataFile(s)
 			s.check(errors.Join(os.Rename(file, outside), c.replace(file)))

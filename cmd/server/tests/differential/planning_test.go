@@ -57,9 +57,9 @@ func (s scan) outcome() string {
 		return "limit: infinity in a filter"
 	case strings.Contains(s.Server.Error, "Field /filter") && strings.Contains(s.Server.Error, "null") && strings.Contains(s.Filter, "inf)"):
 		return "limit: infinity in a filter"
-	case s.OldSchema && strings.Contains(s.Server.Error, " later, and Java "):
+	case s.OldSchema && strings.Contains(s.Server.Error, " was later "):
 		return "refused: a column of the filter has changed since the snapshot"
-	case strings.Contains(s.Server.Error, "equality deletes use the dropped column"):
+	case strings.Contains(s.Server.Error, "equality deletes use the dropped source column"):
 		return "refused: equality deletes by a dropped partition column"
 	case strings.Contains(s.Server.Error, "Java may skip a planned file"):
 		return "refused: a rewrite may lose rows"

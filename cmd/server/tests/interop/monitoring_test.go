@@ -138,12 +138,12 @@ service: {pipelines: {traces: {receivers: [otlp], exporters: [debug]}}}
 		return server.Log.String()
 	}
 	for i, path := range []string{"", "/", "/v1/traces"} {
-		if log := export("http://" + overHTTP + path); strings.Contains(log, "could not be exported") {
+		if log := export("http://" + overHTTP + path); strings.Contains(log, "failed to export") {
 			t.Fatalf("with the path %q: %s", path, log)
 		}
 		testkit.Wait(t, "the span with the path "+path, func() bool { return strings.Count(collector.Log.String(), ": idempotency executed") > i })
 	}
-	if log := export("http://" + overGRPC); !strings.Contains(log, "tracing.otlp-endpoint is a port for OTLP over HTTP") {
+	if log := export("http://" + overGRPC); !strings.Contains(log, "tracing.otlp-endpoint is an OTLP/HTTP endpoint") {
 		t.Errorf("the log does not explain why the port for gRPC fails: %s", log)
 	}
 }

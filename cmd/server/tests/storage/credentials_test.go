@@ -148,7 +148,7 @@ func testSpecialCharacters(t *testing.T, l *lake) {
 		if r := s.must(200, "POST", tables, newTable(fmt.Sprint(i), at(l.warehouse+"/"+dir)), delegation); len(r.Credentials) > 0 {
 			t.Errorf("%s has credentials", dir)
 		}
-		if r := s.must(403, "GET", fmt.Sprint(tables, "/", i, "/credentials"), ""); !strings.Contains(r.text, "as text") {
+		if r := s.must(403, "GET", fmt.Sprint(tables, "/", i, "/credentials"), ""); !strings.Contains(r.text, "cannot contain a literal") {
 			t.Error(r.text)
 		}
 	}

@@ -212,7 +212,7 @@ func testPurge(t *testing.T, l *lake) {
 	for _, name := range names {
 		s.must(204, "DELETE", tables+"/"+name+"?purgeRequested=true", "")
 	}
-	testkit.Wait(t, "the purges to fail", func() bool { return strings.Count(s.log.String(), "files could not be deleted") >= len(names) })
+	testkit.Wait(t, "the purges to fail", func() bool { return strings.Count(s.log.String(), "failed to delete files") >= len(names) })
 	check(t, s.process.Kill())
 
 	l.proxy.Restore()
@@ -255,7 +255,7 @@ func testNames(t *testing.T, l *lake) {
 	}
 	for location, reason := range map[string]string{
 		l.warehouse + "//t":                          "does not accept this name", // S3 accepts it, MinIO does not
-		strings.Replace(l.warehouse, "/w", "//w", 1): "outside of the locations",
+		strings.Replace(l.warehouse, "/w", "//w", 1): "outside the locations",
 		"s3://no-such-bucket/t":                      "bucket does not exist",
 	} {
 		if r := s.must(400, "POST", tables, newTable("t", at(location))); !strings.Contains(r.text, reason) {

@@ -79,9 +79,9 @@ func (k *Keeper) checkCoverage(ctx context.Context, t *tables.Table, storage Sto
 		return err
 	// A retry would fail too, and clients must be able to load and repair the table.
 	case err != nil:
-		return fault.Wrap(err, fault.Forbidden, "Credentials may not cover all files of the table, because the server cannot read its manifests")
+		return fault.Wrap(err, fault.Forbidden, "Credentials might not cover all of the table's files, because the server cannot read its manifests")
 	case file != "":
-		return fault.New(fault.Forbidden, "Credentials would not cover %s, which is outside of the table's folders", file)
+		return fault.New(fault.Forbidden, "Credentials would not cover %s, which is outside the table's directories", file)
 	}
 	return nil
 }

@@ -140,7 +140,7 @@ func (f *dirCheck) findOverlap(claim database.Claim) string {
 	for _, other := range f.contenders {
 		isShared := slices.Equal(other.Namespace, claim.Namespace) && (other.Purpose != database.ForLocation || wasProbablyChecked(claim))
 		if other.OwnerID != claim.OwnerID && !isShared {
-			return fmt.Sprintf("it overlaps with %s of the %s %s", other.Location, other.Kind, cmp.Or(ownerName(other), "that was dropped"))
+			return fmt.Sprintf("it overlaps %s, which belongs to the %s %s", other.Location, other.Kind, cmp.Or(ownerName(other), "that was dropped"))
 		}
 	}
 	return ""
@@ -174,7 +174,7 @@ func (f *dirCheck) judge(ctx context.Context, claim database.Claim) (v verdict, 
 		return v, errors.Join(err, ctx.Err())
 	}
 	if err != nil {
-		v.reason = fmt.Sprint("the files of the table cannot be read: ", err)
+		v.reason = fmt.Sprint("the table's files cannot be read: ", err)
 	}
 	if v.reason == "" && (claim.IsLive() || !isEffective(claim)) {
 		f.accepted[claim.Location] = true
@@ -257,7 +257,7 @@ func (f *dirCheck) store(ctx context.Context, verdicts []verdict) error {
 		}
 		f.refused = append(f.refused, RefusedFolder{ownerName(v.claim), v.claim.Location, v.reason})
 		if v.claim.State != database.Refused && f.keeper.config.Credentials != nil {
-			f.keeper.config.Logger.WarnContext(ctx, "a folder from an earlier release was not claimed; credentials will not cover it",
+			f.keeper.config.Logger.WarnContext(ctx, "a directory configured under an earlier release was not claimed; credentials will not cover it",
 				slog.String("table", ownerName(v.claim)), slog.String("folder", v.claim.Location), slog.String("reason", v.reason))
 		}
 	}

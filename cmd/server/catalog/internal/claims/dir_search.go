@@ -17,9 +17,9 @@ import (
 const maxListedFiles = 50_000
 
 const (
-	noOwnFiles    = "it has files, and none of them belongs to the table"
-	notSearchable = "it has too many files, or cannot be searched for other tables"
-	awaitsOthers  = "it may have files of a table whose metadata is unread"
+	noOwnFiles    = "it contains files, but none of them belong to the table"
+	notSearchable = "it contains too many files, or cannot be searched for other tables"
+	awaitsOthers  = "it may contain files from a table whose metadata has not been read yet"
 )
 
 // dirContent is the result of a storage search. Releases that predate claims kept no record of
@@ -82,7 +82,7 @@ func (k *Keeper) search(ctx context.Context, claim database.Claim) (*dirContent,
 func (f *dirContent) otherTable(isKnown func(dir string) bool) string {
 	for dir, file := range f.metadata {
 		if !isKnown(dir) {
-			return "it overlaps with the table that has the metadata file " + file
+			return "it overlaps the table with metadata file " + file
 		}
 	}
 	return ""

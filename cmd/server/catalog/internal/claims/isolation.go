@@ -144,7 +144,7 @@ func (k *Keeper) authorizeSharing(ctx context.Context, p *Plan, f, other databas
 // still reach the directory.
 func (k *Keeper) replaceAbandoned(p *Plan, f, other database.Claim) error {
 	if until, isReserved := k.reservedUntil(other); isReserved && !slices.Equal(other.Namespace, p.ID.Namespace) {
-		return fault.New(fault.Forbidden, "Not authorized to use %s before %s: until then, the credentials of another namespace for %s can reach it",
+		return fault.New(fault.Forbidden, "Not authorized to use %s before %s: until then, credentials issued in another namespace for %s can still access it",
 			f.Location, until.UTC().Format(time.RFC3339), describeOwner(other))
 	}
 	p.replaced, p.abandoned = append(p.replaced, other), append(p.abandoned, other.ID)
@@ -192,7 +192,7 @@ func (k *Keeper) authorizeFilesWithoutOwner(ctx context.Context, f database.Clai
 		return err
 	}
 	return fault.New(fault.Forbidden,
-		"Not authorized to use %s: it has files that belong to no table. Taking them needs read and write on the root namespace", f.Location)
+		"Not authorized to use %s: it contains files that belong to no table. Claiming them requires read and write permission on the root namespace", f.Location)
 }
 
 // authorizeDisallowedDirs rejects a new directory outside the allowed locations, unless the
@@ -242,8 +242,8 @@ func (k *Keeper) PlanRename(ctx context.Context, r *database.Reader, from, to en
 		if empty, err := abandoned.has(ctx, other); err != nil {
 			return nil, err
 		} else if !empty {
-			return nil, fault.New(fault.Forbidden, "Not authorized to move %s to another namespace: it shares a folder with %s. "+
-				"An administrator can end an unused claim with release-claim", from, describeOwner(other))
+			return nil, fault.New(fault.Forbidden, "Not authorized to move %s to another namespace: it shares a directory with %s. "+
+				"An administrator can release an unused claim with release-claim", from, describeOwner(other))
 		}
 		// End the claim, or it would count again as soon as the directory has files.
 		p.replaced = append(p.replaced, other)
@@ -261,7 +261,7 @@ func describeOwner(claim database.Claim) string {
 	case claim.State == database.Dropped:
 		owner = "a dropped table or view"
 	case claim.State == database.Released:
-		owner = "a former folder of a table"
+		owner = "a table's former directory"
 	case isNamespaceClaim(claim):
 		owner = "another namespace"
 	}
@@ -272,11 +272,11 @@ func describeOwner(claim database.Claim) string {
 }
 
 func overlapError(f, other database.Claim) error {
-	return fault.New(fault.Forbidden, "Not authorized to use %s: it overlaps with a folder of %s", f.Location, describeOwner(other))
+	return fault.New(fault.Forbidden, "Not authorized to use %s: it overlaps a directory claimed by %s", f.Location, describeOwner(other))
 }
 
 func otherNamespaceError(f, other database.Claim) error {
-	return fault.New(fault.Forbidden, "Not authorized to use %s: it overlaps with a folder of %s, and different namespaces cannot share a folder",
+	return fault.New(fault.Forbidden, "Not authorized to use %s: it overlaps a directory claimed by %s, and different namespaces cannot share a directory",
 		f.Location, describeOwner(other))
 }
 

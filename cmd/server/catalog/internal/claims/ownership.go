@@ -63,7 +63,7 @@ func (k *Keeper) FilterDeletable(ctx context.Context, r *database.Reader, d Dele
 		}
 	}
 	if len(kept) > 0 {
-		k.config.Logger.WarnContext(ctx, "files were not deleted: they are outside of the table's location, or belong to another table or view",
+		k.config.Logger.WarnContext(ctx, "files were not deleted: they are outside the table's location or belong to another table or view",
 			slog.String("location", d.Location), slog.Int("files", len(kept)), slog.String("first", kept[0]))
 	}
 	return deletable, nil

@@ -72,7 +72,7 @@ func (k *Keeper) Plan(ctx context.Context, r *database.Reader, request Request) 
 	// The cache and deletions trust the file's content, and vended credentials can overwrite a file
 	// with any other suffix.
 	if name := file.MetadataLocation; name != "" && !strings.HasSuffix(name, metadataSuffix) && (k.isolates(name) || k.isolates(file.Location)) {
-		return nil, fault.New(fault.Invalid, "Cannot use %s: in a catalog that issues credentials, the name must end with %s", name, metadataSuffix)
+		return nil, fault.New(fault.Invalid, "Cannot use %s: when the catalog issues credentials, the file name must end with %s", name, metadataSuffix)
 	}
 	if k.hasRules() {
 		if err := k.AwaitRecord(ctx); err != nil {

@@ -120,7 +120,7 @@ func (k *Keeper) findReleasable(ctx context.Context, r *database.Reader, idOrDir
 func (k *Keeper) checkUnused(ctx context.Context, finder outside.HistoryFinder, e *database.Entry, claim database.Claim) error {
 	stored, err := entry.Read(ctx, k.files, database.Table, e.MetadataLocation)
 	if err != nil {
-		return fmt.Errorf("read the table %s: %w", ownerName(claim), err)
+		return fmt.Errorf("read table %s: %w", ownerName(claim), err)
 	}
 	claims, err := k.db.Read().ClaimsOf(ctx, e.ID)
 	if err != nil {
@@ -129,7 +129,7 @@ func (k *Keeper) checkUnused(ctx context.Context, finder outside.HistoryFinder, 
 	remaining := claimList(slices.DeleteFunc(claims, func(other database.Claim) bool { return other.ID == claim.ID })).held()
 	file, err := k.findFileIn(ctx, finder, stored.Table, claim, remaining)
 	if err != nil {
-		return fmt.Errorf("check whether the table %s still uses %s: %w", ownerName(claim), claim.Location, err)
+		return fmt.Errorf("check whether table %s still uses %s: %w", ownerName(claim), claim.Location, err)
 	}
 	if file != "" {
 		return fmt.Errorf("the table %s still uses %s: rewrite its files and expire the older snapshots, or drop it first", ownerName(claim), file)

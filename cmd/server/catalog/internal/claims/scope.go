@@ -211,8 +211,8 @@ func (k *Keeper) checkCredentialsFit(p *Plan) error {
 		return k.checkStorage(k.newStorage(p.ID, entry.File{Location: all[0].Location}, all))
 	}
 	if err := check(p.current); err != nil && p.Base != nil && check(nil) == nil {
-		return fault.New(fault.Invalid, "Cannot change the folders of %s, because its earlier folders need credentials too: %v. "+
-			"An administrator can end an unused one with release-claim: %s", p.ID, err, strings.Join(p.held.paths(), ", "))
+		return fault.New(fault.Invalid, "Cannot change the directories of %s, because credentials must also cover its former directories: %v. "+
+			"An administrator can release an unused one with release-claim: %s", p.ID, err, strings.Join(p.held.paths(), ", "))
 	}
 	return nil
 }

@@ -63,8 +63,8 @@ func (k *Keeper) CheckFolders(ctx context.Context) ([]RefusedFolder, error) {
 }
 
 // deniedAdvice tells an operator what to do when the storage denies the check access.
-const deniedAdvice = "allow the server to list and read this folder and the metadata folders above it; " +
-	"until then, requests for the credentials of its tables and for their drop can get 503"
+const deniedAdvice = "allow the server to list and read this directory and the metadata directories above it; " +
+	"until then, requests to drop its tables or get credentials for them may fail with 503"
 
 const (
 	// maxFailures is the number of consecutive directory or file failures after which the whole
@@ -123,7 +123,7 @@ func (k *Keeper) checkDirs(ctx context.Context, selects func(database.Claim) boo
 				break
 			}
 			if i%(10*upkeepBatch) == 0 {
-				k.config.Logger.InfoContext(ctx, "checking the folders of existing tables and views", slog.Int("done", i), slog.Int("total", len(paths)))
+				k.config.Logger.InfoContext(ctx, "checking the directories of existing tables and views", slog.Int("done", i), slog.Int("total", len(paths)))
 			}
 			checks.Go(func() error {
 				check := &dirCheck{keeper: k, path: path, selects: isPending, isFinal: pass > 0}
@@ -183,7 +183,7 @@ func (k *Keeper) isUnproven(claim database.Claim) bool {
 }
 
 func unprovenError(claim database.Claim) error {
-	return fault.New(fault.Unavailable, "Cannot use %s yet: the server has not checked this folder from an earlier release", claim.Location)
+	return fault.New(fault.Unavailable, "Cannot use %s yet: this directory was configured under an earlier release, and the server has not checked it", claim.Location)
 }
 
 // AwaitCheck waits until dropping an entry wouldn't lose any claim that is still unchecked, and

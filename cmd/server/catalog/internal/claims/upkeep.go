@@ -40,7 +40,7 @@ func (k *Keeper) RecordFolders(ctx context.Context) error {
 		_, err = k.readAndCheck(ctx, database.Unread, k.isDue)
 	}
 	if err != nil && !isStorageFailure(err) {
-		return fmt.Errorf("catalog: record the folders of tables: %w", err)
+		return fmt.Errorf("catalog: record table directories: %w", err)
 	}
 	return nil
 }
@@ -83,8 +83,8 @@ func (k *Keeper) AwaitRecord(ctx context.Context) error {
 	defer cancel()
 	defer context.AfterFunc(ctx, cancel)()
 	if err := k.RecordOnce(detached); err != nil {
-		return fault.Wrap(fmt.Errorf("record the folders of tables: %w", err), fault.Unavailable,
-			"The server is still recording the folders of existing tables; nothing was changed")
+		return fault.Wrap(fmt.Errorf("record table directories: %w", err), fault.Unavailable,
+			"The server is still recording the directories of existing tables; nothing was changed")
 	}
 	return nil
 }
@@ -112,7 +112,7 @@ func (k *Keeper) Run(ctx context.Context) {
 			err = fmt.Errorf("%w; %s", err, deniedAdvice)
 		}
 		if err = errors.Join(err, k.reviewClaims(ctx)); err != nil && ctx.Err() == nil {
-			k.config.Logger.WarnContext(ctx, "the record of folders could not be updated; the server will try again", slog.Any("cause", err))
+			k.config.Logger.WarnContext(ctx, "failed to update directory claims; the server will retry", slog.Any("cause", err))
 		}
 		if wait.For(ctx, upkeepInterval) != nil {
 			return
@@ -194,7 +194,7 @@ func (k *Keeper) recordEntries(ctx context.Context, lag database.Lag) (failure e
 			continue
 		}
 		if count%(100*upkeepBatch) == upkeepBatch {
-			k.config.Logger.InfoContext(ctx, "recording the folders of existing tables and views", slog.Int("done", count))
+			k.config.Logger.InfoContext(ctx, "recording the directories of existing tables and views", slog.Int("done", count))
 		}
 		found, failures := make([]*entryDirs, len(entries)), make([]error, len(entries))
 		reads, readCtx := errgroup.WithContext(ctx)
@@ -256,7 +256,7 @@ func (k *Keeper) findDirs(ctx context.Context, e *database.Entry, read bool) (*e
 		return nil, errors.Join(err, ctx.Err())
 	}
 	if err != nil {
-		k.config.Logger.WarnContext(ctx, "the folders in a metadata file were not recorded",
+		k.config.Logger.WarnContext(ctx, "failed to record the directories in a metadata file",
 			slog.String("location", e.MetadataLocation), slog.Any("cause", err))
 		return nil, nil
 	}

@@ -44,7 +44,7 @@ func (q *Queue) recordStart(ctx context.Context, d *database.Deletion, tableUUID
 	}
 	row := &begunPurge{ID: d.ID, TableUUID: canonicalUUID(tableUUID), Folder: dir, BegunAt: q.config.Now().UnixMilli()}
 	if _, err := q.config.Pool.NewInsert().Model(row).Ignore().Exec(ctx); err != nil {
-		return fmt.Errorf("record the beginning of a purge: %w", err)
+		return fmt.Errorf("record purge start: %w", err)
 	}
 	return nil
 }
@@ -55,7 +55,7 @@ func (q *Queue) recordFailedAttempt(ctx context.Context, d *database.Deletion) e
 	_, err := q.config.Pool.NewUpdate().Table("iceberg_purges").Set("failed_attempt = ?", d.Attempts).
 		Where("id = ? AND failed_attempt < ?", d.ID, d.Attempts).Exec(ctx)
 	if err != nil {
-		return fmt.Errorf("record the failed attempt of a purge: %w", err)
+		return fmt.Errorf("record failed purge attempt: %w", err)
 	}
 	return nil
 }
@@ -70,7 +70,7 @@ func (q *Queue) purgedDirs(ctx context.Context, r *database.Reader, file entry.F
 		Where("table_uuid = ? AND table_uuid <> ''", canonicalUUID(file.UUID)).
 		WhereOr("folder = ? AND begun_at >= ?", q.config.Claims.StoredFolders(file).Location, updated).Scan(ctx, &dirs)
 	if err != nil {
-		return nil, fmt.Errorf("read the begun purges: %w: %w", database.ErrUnreachable, err)
+		return nil, fmt.Errorf("read started purges: %w: %w", database.ErrUnreachable, err)
 	}
 	return dirs, nil
 }
@@ -83,7 +83,7 @@ func (q *Queue) unfinishedPurges(ctx context.Context, r *database.Reader, file e
 		ColumnExpr(deletionColumns+", p.folder, p.failed_attempt").
 		Where("p.table_uuid = ? AND p.table_uuid <> ''", canonicalUUID(file.UUID)).Scan(ctx, &pending)
 	if err != nil {
-		return nil, fmt.Errorf("read the unfinished purges: %w: %w", database.ErrUnreachable, err)
+		return nil, fmt.Errorf("read unfinished purges: %w: %w", database.ErrUnreachable, err)
 	}
 	return pending, nil
 }

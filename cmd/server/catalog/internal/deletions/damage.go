@@ -41,15 +41,15 @@ func (q *Queue) checkUndamaged(ctx context.Context, file entry.File, purged []st
 		return err
 	}
 
-	const prefix = "Cannot register %s: this catalog has run a purge of the table's files, and "
+	const prefix = "Cannot register %s: this catalog has run a purge on the table's files, and "
 	if missing, ok := errors.AsType[missingFileError](err); ok {
 		if !q.isInDirs(string(missing), q.config.Claims.StoredFolders(file).Location) {
 			// The principal may not be allowed to see the name.
-			missing = "a file outside of its location"
+			missing = "a file outside its location"
 		}
-		return fault.Wrap(err, fault.NotFound, prefix+"%v. Restore all files of the table, and register it again", file.MetadataLocation, missing)
+		return fault.Wrap(err, fault.NotFound, prefix+"%v. Restore all of the table's files, then register it again", file.MetadataLocation, missing)
 	}
-	return fault.Wrap(err, fault.Unavailable, prefix+"cannot check that they all exist; the server's log has the reason", file.MetadataLocation)
+	return fault.Wrap(err, fault.Unavailable, prefix+"cannot verify that they all exist; see the server log for the cause", file.MetadataLocation)
 }
 
 // isInDirs reports whether a purge in one of the resolved directories could have deleted a file.

@@ -30,7 +30,7 @@ func (q *Queue) leaseDue(ctx context.Context, condition string, limit int64) ([]
 		now := q.config.Now().UnixMilli()
 		err := q.config.Pool.NewSelect().Model(&due).Where(condition).Where("due_at <= ?", now).Order("due_at", "id").Limit(limit).Scan(ctx)
 		if err != nil {
-			return nil, fmt.Errorf("read the scheduled deletions: %w", err)
+			return nil, fmt.Errorf("read scheduled deletions: %w", err)
 		}
 		if len(due) == 0 {
 			return nil, nil

@@ -88,7 +88,7 @@ func (q *Queue) await(ctx context.Context, dir string, find func(context.Context
 		}
 		if err != nil {
 			return fault.Wrap(fmt.Errorf("wait for a purge in %s: %w", dir, err), fault.Unavailable,
-				"Cannot use %s yet: the files of a dropped table there are still being purged. Try again later, or choose another folder", dir)
+				"Cannot use %s yet: a dropped table's files are still being purged from it. Try again later, or choose another directory", dir)
 		}
 	}
 }
@@ -118,7 +118,7 @@ func (q *Queue) pendingPurges(ctx context.Context, r *database.Reader, dirs ...d
 		Join("LEFT JOIN iceberg_purges AS p ON p.id = d.id").
 		ColumnExpr(deletionColumns+", f.location AS folder, p.failed_attempt").Where(isPurge).Where(mayOverlap, args...).Scan(ctx, &pending)
 	if err != nil {
-		return nil, fmt.Errorf("read the pending purges: %w: %w", database.ErrUnreachable, err)
+		return nil, fmt.Errorf("read pending purges: %w: %w", database.ErrUnreachable, err)
 	}
 	return slices.DeleteFunc(pending, func(p pendingDeletion) bool {
 		purged := q.dirOf(p)

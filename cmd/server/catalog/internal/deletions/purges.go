@@ -27,7 +27,7 @@ const concurrentPurges = 4
 // filesPerStep is the number of files that a purge deletes between database checks.
 const filesPerStep = 4 * concurrentFiles
 
-var errOvertaken = errors.New("another attempt has completed the purge")
+var errOvertaken = errors.New("another attempt already completed the purge")
 
 // runDuePurges runs all purges that are due. It returns only database errors.
 //
@@ -95,7 +95,7 @@ func (q *Queue) recordPurge(attempt context.Context, d *database.Deletion, failu
 // calls onSmall if the metadata needed no memory reservation.
 func (q *Queue) purgeTable(ctx context.Context, d *database.Deletion, onSmall func()) error {
 	if d.Kind != database.DeleteTable && d.Kind != database.DeleteTableBesideDropped {
-		return fmt.Errorf("this release does not support deletions of the kind %q", d.Kind)
+		return fmt.Errorf("this release does not support deletions of kind %q", d.Kind)
 	}
 	stop := q.keepLeased(d)
 	defer stop()
@@ -110,7 +110,7 @@ func (q *Queue) purgeTable(ctx context.Context, d *database.Deletion, onSmall fu
 	})
 	defer release()
 	onSkip := func(reason string) {
-		q.config.Logger.WarnContext(ctx, "a purge may leave files", slog.String("location", metadataLocation), slog.String("reason", reason))
+		q.config.Logger.WarnContext(ctx, "a purge may leave files behind", slog.String("location", metadataLocation), slog.String("reason", reason))
 	}
 	if fault.Is(err, fault.NotFound) {
 		onSkip("the metadata file is missing")
@@ -166,7 +166,7 @@ func (q *Queue) deleteInSteps(ctx context.Context, d *database.Deletion, by clai
 	for step := range slices.Chunk(obsolete, filesPerStep) {
 		isScheduled, err := q.config.Pool.NewSelect().Table("iceberg_deletions").Where("id = ?", d.ID).Exists(ctx)
 		if err != nil {
-			return fmt.Errorf("read the scheduled deletion: %w", err)
+			return fmt.Errorf("read scheduled deletion: %w", err)
 		}
 		if !isScheduled {
 			return errOvertaken

@@ -114,7 +114,7 @@ func (q *Queue) runOnSignal(ctx context.Context, due <-chan struct{}, run func(c
 			err = run(ctx)
 		}
 		if err != nil && ctx.Err() == nil {
-			q.config.Logger.WarnContext(ctx, "cannot read the scheduled deletions", slog.Any("cause", err))
+			q.config.Logger.WarnContext(ctx, "failed to read scheduled deletions", slog.Any("cause", err))
 		}
 	}
 }
@@ -129,7 +129,7 @@ func (q *Queue) logFailure(ctx context.Context, d *database.Deletion, delay time
 	if d.Attempts > 1 && q.ageOf(d) >= maxDirLock { // unlikely to resolve without an operator
 		level = slog.LevelError
 	}
-	q.config.Logger.Log(ctx, level, "files could not be deleted; the server will try again",
+	q.config.Logger.Log(ctx, level, "failed to delete files; the server will retry",
 		slog.String("location", d.Location), slog.Int("attempt", d.Attempts), slog.Duration("in", delay), slog.Any("cause", failure))
 }
 

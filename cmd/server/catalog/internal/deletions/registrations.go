@@ -115,7 +115,7 @@ func (q *Queue) entriesOfSameTable(ctx context.Context, r *database.Reader, file
 		TableExpr("iceberg_folders AS f").Join("JOIN iceberg_tables AS e ON e.id = f.entry_id").ColumnExpr("e.id").
 		Where("f.location = ? AND e.uuid = ?", q.config.Claims.StoredFolders(file).Location, file.UUID).OrderExpr("e.id").Scan(ctx, &ids)
 	if err != nil {
-		return nil, fmt.Errorf("look for entries of the same table: %w: %w", database.ErrUnreachable, err)
+		return nil, fmt.Errorf("look for other entries for the same table: %w: %w", database.ErrUnreachable, err)
 	}
 	return ids, nil
 }
@@ -138,7 +138,7 @@ func (q *Queue) deletionsOfFiles(ctx context.Context, r *database.Reader, file e
 		TableExpr("iceberg_deletions AS d").ColumnExpr(deletionColumns).
 		Where(isOldFile).Where("location LIKE ?", sameName).Scan(ctx, &ofFile)
 	if err != nil {
-		return nil, fmt.Errorf("read the scheduled deletions: %w: %w", database.ErrUnreachable, err)
+		return nil, fmt.Errorf("read scheduled deletions: %w: %w", database.ErrUnreachable, err)
 	}
 	ofFile = slices.DeleteFunc(ofFile, func(d pendingDeletion) bool {
 		other, err := q.config.Files.Resolve(d.Location)
@@ -158,7 +158,7 @@ func cancelPurges(ctx context.Context, tx *database.Tx, purges []pendingDeletion
 			return err
 		}
 		if _, err := db.NewDelete().Table("iceberg_deletions").Where("id = ?", d.ID).Exec(ctx); err != nil {
-			return fmt.Errorf("cancel a purge: %w: %w", database.ErrUnreachable, err)
+			return fmt.Errorf("cancel purge: %w: %w", database.ErrUnreachable, err)
 		}
 		if err := tx.RemoveEarlierLocation(ctx, d.Location, ""); err != nil {
 			return err
@@ -188,7 +188,7 @@ func lockUnchanged(ctx context.Context, tx *database.Tx, entryIDs []string, idle
 		isIdle, err := sqlpool.HasChangedRow(db.NewUpdate().Table("iceberg_deletions").Set("due_at = due_at - 1").
 			Where("id = ? AND attempts = ?", d.ID, d.Attempts).Exec(ctx))
 		if err != nil {
-			return fmt.Errorf("lock a deletion: %w: %w", database.ErrUnreachable, err)
+			return fmt.Errorf("lock deletion: %w: %w", database.ErrUnreachable, err)
 		}
 		if !isIdle {
 			return tx.Restart()

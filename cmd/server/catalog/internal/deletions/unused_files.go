@@ -26,7 +26,7 @@ func (q *Queue) DeleteUnusedFile(ctx context.Context, location string) {
 	select {
 	case q.unusedObjects <- location:
 	default:
-		q.logUnusedFile(ctx, location, errors.New("too many files wait for their deletion"))
+		q.logUnusedFile(ctx, location, errors.New("too many files are queued for deletion"))
 	}
 }
 
@@ -50,7 +50,7 @@ func (q *Queue) deleteUnusedObjects(ctx context.Context) {
 
 func (q *Queue) logUnusedFile(ctx context.Context, location string, err error) {
 	if err != nil {
-		q.config.Logger.WarnContext(ctx, "an unused metadata file could not be deleted",
+		q.config.Logger.WarnContext(ctx, "failed to delete an unused metadata file",
 			slog.String("location", location), slog.Any("cause", err))
 	}
 }

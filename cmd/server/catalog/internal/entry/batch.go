@@ -74,7 +74,7 @@ func SwapAll(ctx context.Context, tx *database.Tx, entries []*database.Entry) er
 		Set("metadata_location = "+valueByID, locations...).Set("uuid = "+valueByID, uuids...).Set("version = version + 1").
 		Where("id IN (?)", bun.List(ids)).Exec(ctx)
 	if err != nil {
-		return tx.WrapError("replace the metadata locations", err)
+		return tx.WrapError("replace metadata locations", err)
 	}
 	return nil
 }

@@ -31,11 +31,11 @@ func (l Levels) Check() *runtime.Error {
 		case level == "":
 			return badRequest("Namespace has an empty level: %q", []string(l))
 		case hasForbiddenCharacter(level):
-			return badRequest("Namespace has a level with a character that is not allowed: %q", level)
+			return badRequest("Namespace level contains an invalid character: %q", level)
 		}
 	}
 	if size := len(database.EncodeNamespace(l)); size > database.MaxNamespace {
-		return badRequest("Namespace is %d bytes long, more than %d", size, database.MaxNamespace)
+		return badRequest("Namespace is %d bytes long; the limit is %d", size, database.MaxNamespace)
 	}
 	return nil
 }
@@ -62,9 +62,9 @@ func (i Identifier) Check() *runtime.Error {
 	case i.Name == "":
 		return badRequest("Name is empty")
 	case hasForbiddenCharacter(i.Name):
-		return badRequest("Name has a character that is not allowed: %q", i.Name)
+		return badRequest("Name contains an invalid character: %q", i.Name)
 	case len(i.Name) > database.MaxName:
-		return badRequest("Name is %d bytes long, more than %d", len(i.Name), database.MaxName)
+		return badRequest("Name is %d bytes long; the limit is %d", len(i.Name), database.MaxName)
 	}
 	return nil
 }

@@ -82,7 +82,7 @@ func (f *Finder) Find(ctx context.Context, t *tables.Table, scope Scope) (string
 	found, err := f.findInCurrentSnapshot(ctx, t, scope)
 	isInterrupted := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)
 	if isInterrupted || fault.Is(err, fault.Unavailable) {
-		return "", fault.Wrap(err, fault.Unavailable, "Cannot issue credentials yet: the server has not read all manifests of the table. Try again")
+		return "", fault.Wrap(err, fault.Unavailable, "Cannot issue credentials yet: the server is still reading the table's manifests. Try again")
 	}
 	return found, err
 }

@@ -134,7 +134,7 @@ func (s *search) inQueue(ctx context.Context) (string, error) {
 	for i, manifest := range s.unread {
 		isLate := !s.deadline.IsZero() && time.Now().After(s.deadline)
 		if isLate && i > 0 {
-			return "", fmt.Errorf("%d manifests are still unread: %w", len(s.unread)-i, context.DeadlineExceeded)
+			return "", fmt.Errorf("%d manifests have not been read yet: %w", len(s.unread)-i, context.DeadlineExceeded)
 		}
 		found, err := s.inManifest(ctx, files, manifest)
 		if found != "" || err != nil {

@@ -56,7 +56,7 @@ func Table(ctx context.Context, t *tables.Table, files iceio.IO, onSkip func(rea
 		return err
 	}
 	var once sync.Once
-	skip := func(err error) { once.Do(func() { onSkip(fmt.Sprint("not all manifests can be read: ", err)) }) }
+	skip := func(err error) { once.Do(func() { onSkip(fmt.Sprint("some manifests cannot be read: ", err)) }) }
 	found, err := allManifests(ctx, s, files, skip)
 	if err != nil {
 		return err
@@ -73,7 +73,7 @@ func Table(ctx context.Context, t *tables.Table, files iceio.IO, onSkip func(rea
 			}
 		}
 	} else if len(found) > 0 {
-		onSkip("the table has the property gc.enabled=false, so its data files stay")
+		onSkip("the table has gc.enabled=false, so its data files are kept")
 	}
 	if err := unused.finishStep(); err != nil {
 		return err
@@ -176,7 +176,7 @@ func allManifests(ctx context.Context, s *tables.Parts, files iceio.IO, skip fun
 			}
 		}
 		if len(found) > maxManifests || pathBytes > maxManifestPaths {
-			return nil, fmt.Errorf("the snapshots have more than %d manifests, or their locations more than %d bytes",
+			return nil, fmt.Errorf("the snapshots have more than %d manifests, or their paths total more than %d bytes",
 				maxManifests, maxManifestPaths)
 		}
 	}

@@ -46,7 +46,7 @@ func Add(ctx context.Context, tx *database.Tx, n *database.Namespace, name strin
 	}
 	added := &row{ID: uuid.NewString(), NameHash: hashOf(n, name), ExpiresAt: now.Add(lifetime).UnixMilli()}
 	if _, err := db.NewInsert().Model(added).Exec(ctx); err != nil {
-		return tx.WrapError("store the name of a staged table", err)
+		return tx.WrapError("store staged table name", err)
 	}
 	return removeWhere(ctx, tx, "expires_at <= ?", now.UnixMilli())
 }
@@ -60,7 +60,7 @@ func Remove(ctx context.Context, tx *database.Tx, n *database.Namespace, name st
 func Exists(ctx context.Context, db bun.IDB, n *database.Namespace, name string, now time.Time) (bool, error) {
 	exists, err := db.NewSelect().Model((*row)(nil)).Where(isCurrent, hashOf(n, name), now.UnixMilli()).Exists(ctx)
 	if err != nil {
-		return false, fmt.Errorf("look for a staged table: %w: %w", database.ErrUnreachable, err)
+		return false, fmt.Errorf("look for staged table: %w: %w", database.ErrUnreachable, err)
 	}
 	return exists, nil
 }
@@ -74,11 +74,11 @@ func removeWhere(ctx context.Context, tx *database.Tx, condition string, args ..
 	}
 	var ids []string
 	if err := db.NewSelect().Model((*row)(nil)).Column("id").Where(condition, args...).Limit(maxRemoved).Scan(ctx, &ids); err != nil {
-		return tx.WrapError("read the names of staged tables", err)
+		return tx.WrapError("read staged table names", err)
 	}
 	for _, id := range slices.Sorted(slices.Values(ids)) { // a consistent order prevents deadlocks
 		if _, err := db.NewDelete().Table("iceberg_staged_names").Where("id = ?", id).Exec(ctx); err != nil {
-			return tx.WrapError("remove the name of a staged table", err)
+			return tx.WrapError("remove staged table name", err)
 		}
 	}
 	return nil

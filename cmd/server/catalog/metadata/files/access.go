@@ -17,7 +17,7 @@ import (
 const Anywhere = "*"
 
 // ErrNotAllowed is wrapped by errors for locations that [Store.AllowOnly] excludes.
-var ErrNotAllowed = fmt.Errorf("%w: it is outside of the locations that this catalog may use (the warehouse and the setting catalog.locations)", ErrInvalidLocation)
+var ErrNotAllowed = fmt.Errorf("%w: it is outside the locations that this catalog may use (the warehouse and catalog.locations)", ErrInvalidLocation)
 
 // AllowOnly restricts the store to files in the given directories. Without it, clients could make
 // the server read and delete any file. Symbolic links must also resolve into one of the

@@ -54,7 +54,7 @@ func (b customBucket) head(ctx context.Context, key string) (fs.FileInfo, error)
 func (b customBucket) create(ctx context.Context, key string, content []byte) error {
 	writer, ok := b.files.(iceio.WriteFileIO)
 	if !ok {
-		return fmt.Errorf("%T cannot write", b.files)
+		return fmt.Errorf("%T does not support writing", b.files)
 	}
 	if err := checkAbsent(ctx, b, key); err != nil {
 		return err

@@ -65,7 +65,7 @@ func parseEncryption(properties map[string]string) (e encryption, err error) {
 	case e.method == "" || e.method == types.ServerSideEncryptionAes256:
 		return e, errors.New(sseKey + " needs " + sseType + " kms, dsse-kms or custom")
 	case strings.ContainsFunc(key, func(r rune) bool { return r <= ' ' || r > '~' }):
-		return e, errors.New(sseKey + " must be the ID, the ARN or the alias of a KMS key")
+		return e, errors.New(sseKey + " must be a KMS key ID, ARN or alias")
 	}
 	e.kmsKey = &key
 	return e, nil
@@ -75,12 +75,12 @@ func parseCustomerKey(key, givenDigest string) (customerKey, error) {
 	const keySize = 32
 	decoded, err := base64.StdEncoding.DecodeString(key)
 	if err != nil || len(decoded) != keySize {
-		return customerKey{}, fmt.Errorf("%s must be %d bytes in Base64 with %s custom", sseKey, keySize, sseType)
+		return customerKey{}, fmt.Errorf("%s must be a Base64-encoded %d-byte key when %s is custom", sseKey, keySize, sseType)
 	}
 	sum := md5.Sum(decoded) // S3 requires this checksum
 	digest := base64.StdEncoding.EncodeToString(sum[:])
 	if givenDigest != "" && givenDigest != digest {
-		return customerKey{}, errors.New(sseMD5 + " must be the MD5 of the key in Base64; it may be omitted")
+		return customerKey{}, errors.New(sseMD5 + " must be the Base64-encoded MD5 digest of the key, or be omitted")
 	}
 	return customerKey{new("AES256"), new(base64.StdEncoding.EncodeToString(decoded)), &digest}, nil
 }

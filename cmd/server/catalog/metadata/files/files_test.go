@@ -84,7 +84,7 @@ func TestReadErrors(t *testing.T) {
 		"relative/path":                 {fault.Invalid, "is not an absolute path"},
 		"file:relative":                 {fault.Invalid, "is not an absolute path"},
 		"file://elsewhere/x":            {fault.Invalid, "is not an absolute path"},
-		"/zero\x00byte":                 {fault.Invalid, "zero byte"},
+		"/zero\x00byte":                 {fault.Invalid, "NUL byte"},
 		"gopher://b/x":                  {fault.Invalid, "no file IO for gopher://b"},
 		"s3:///x":                       {fault.Invalid, "has no bucket"},
 		"s3:x":                          {fault.Invalid, "has no bucket"},

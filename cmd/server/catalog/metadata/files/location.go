@@ -48,7 +48,7 @@ func parseLocation(location string) (parsedLocation, error) {
 		case scheme == "file":
 			parsed.path = rest
 		case scheme == "mem":
-			return invalid("is in memory, and would be lost")
+			return invalid("is in memory, so its files would be lost")
 		case !isAbsolute || authority == "" || authority[0] == '/':
 			return invalid("has no bucket")
 		default:
@@ -61,9 +61,9 @@ func parseLocation(location string) (parsedLocation, error) {
 	case !strings.HasPrefix(parsed.path, "/"):
 		return invalid("is not an absolute path")
 	case strings.ContainsRune(parsed.path, 0):
-		return invalid("contains a zero byte")
+		return invalid("contains a NUL byte")
 	case slices.Contains(segments, "."), slices.Contains(segments, ".."):
-		return invalid(`has the segment "." or ".."`)
+		return invalid(`contains a "." or ".." segment`)
 	}
 	return parsed, nil
 }

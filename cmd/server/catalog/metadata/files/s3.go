@@ -104,7 +104,7 @@ func (b *s3Bucket) uploadError(cause error) error {
 	err := s3Error(cause)
 	mayBeChecksum := errors.Is(err, storage.ErrRejected) || objects.S3Code(cause) == "SignatureDoesNotMatch"
 	if mayBeChecksum && b.client.Options().RequestChecksumCalculation != aws.RequestChecksumCalculationWhenRequired {
-		return fmt.Errorf("%w; if the store does not support the checksums of Amazon's SDK, set s3.compat-mode=true in catalog.io", err)
+		return fmt.Errorf("%w; if the store does not support the AWS SDK's checksums, set s3.compat-mode=true in catalog.io", err)
 	}
 	return err
 }

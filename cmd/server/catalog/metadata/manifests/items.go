@@ -95,7 +95,7 @@ func (c *itemCounter) count(block []byte) (all, largest int64, _ error) {
 // skip moves past one value.
 func (c *itemCounter) skip(node *avro.SchemaNode, depth int) {
 	if c.steps--; c.steps < 0 || depth > maxDepth {
-		c.fail(errors.New("the schema has too many fields or levels"))
+		c.fail(errors.New("the schema has too many fields or is nested too deeply"))
 	}
 	if c.err != nil {
 		return

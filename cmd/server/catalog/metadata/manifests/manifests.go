@@ -86,7 +86,7 @@ func (e *LimitError) Error() string {
 }
 
 var (
-	errBroken = errors.New("the file is not an Avro file, or incomplete")
+	errBroken = errors.New("the file is truncated or not an Avro file")
 	magic     = []byte("Obj\x01")
 )
 

@@ -217,7 +217,7 @@ func (r *Reader) countItems(block []byte) {
 func (r *Reader) retain() {
 	size := max(r.size, r.received) + r.itemBytes
 	if size > maxRetained {
-		r.fail(&LimitError{maxRetained, "bytes when it is decoded"})
+		r.fail(&LimitError{maxRetained, "bytes when decoded"})
 	}
 	r.hold(size)
 }
@@ -236,7 +236,7 @@ func (r *Reader) decompress(data []byte) []byte {
 		return r.decompress(data)
 	}
 	if err != nil {
-		r.fail(fmt.Errorf("decompress a block: %w", err))
+		r.fail(fmt.Errorf("decompress block: %w", err))
 	}
 	return block
 }

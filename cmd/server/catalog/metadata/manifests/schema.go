@@ -24,7 +24,7 @@ func checkSchema(schema []byte) error {
 	case s.hasLongDecimal: // each value would take milliseconds
 		return fmt.Errorf("the schema has a decimal of more than %d digits", maxDigits)
 	case s.isTooDeep:
-		return errors.New("the schema has too many levels, or a partition value that is not primitive")
+		return errors.New("the schema is nested too deeply, or has a non-primitive partition value")
 	case slices.ContainsFunc(s.references, func(name string) bool { return s.records[name] }):
 		// Each reuse can double the number of values without taking a single byte.
 		return errors.New("the schema uses a record type twice")

@@ -42,9 +42,9 @@ func TestValuesWithoutBytes(t *testing.T) {
 		"primitive values": {withPartition(record("r102", `"null"`, `["null",{"type":"fixed","name":"f","size":1}]`, `"f"`), "\x00a"), ""},
 		"lists of nulls": {
 			withPartition(record("r102", `{"type":"array","items":`+nulls+`}`), "\x80\x40"+strings.Repeat("\x80\x40\x00", 4096)+"\x00"),
-			"not primitive",
+			"non-primitive",
 		},
-		"a map of records":    {withPartition(`{"type":"map","values":`+record("r", `"null"`)+`}`, "\x00"), "not primitive"},
+		"a map of records":    {withPartition(`{"type":"map","values":`+record("r", `"null"`)+`}`, "\x00"), "non-primitive"},
 		"records that double": {withPartition(`"null"},{"name":"other","type":`+doubled, ""), "twice"},
 	} {
 		_, _, err := manifests.Unpack(c.file)

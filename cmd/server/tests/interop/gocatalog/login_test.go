@@ -68,7 +68,7 @@ func TestLoginRefused(t *testing.T) {
 		want  error
 		says  string
 	}{
-		"secret": {rest.WithCredential(id + ":guessed"), rest.ErrOAuthError, "invalid_client: The client is unknown, or its secret is wrong"},
+		"secret": {rest.WithCredential(id + ":guessed"), rest.ErrOAuthError, "invalid_client: Unknown client or incorrect client secret"},
 		"token":  {rest.WithOAuthToken("guessed"), rest.ErrUnauthorized, "The bearer token is not valid"},
 		"none":   {rest.WithScope("nothing"), rest.ErrUnauthorized, "A bearer token is required"},
 	} {
