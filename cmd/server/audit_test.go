@@ -27,11 +27,11 @@ func (p *process) expectAudit(skip int, want ...string) {
 			Replayed                                               bool
 		}
 		if err := json.Unmarshal([]byte(text), &l); err != nil || strings.Contains(text, "s3cr3t") || strings.Contains(text, "token-of") {
-			p.t.Fatalf("not JSON, or with a secret: %s", text)
+			p.t.Fatalf("audit line is not valid JSON or contains a secret: %s", text)
 		}
 		if l.Msg == "audit" {
 			if l.Status == 403 && l.Reason == "" {
-				p.t.Errorf("a refusal without a reason: %s", text)
+				p.t.Errorf("audit line for a 403 has no reason: %s", text)
 			}
 			line := fmt.Sprintln(l.Principal, l.Operation, l.Objects, l.Result, l.Status, l.Replayed, l.Credentials+strings.Join(append(l.Options, l.Groups...), " "))
 			got = append(got, strings.TrimSpace(line))
@@ -120,7 +120,7 @@ func TestAuditLineInText(t *testing.T) {
 		p.stop()
 		const want = "objects=\"[`a\\\"\\n\\x1b\\u2028`]\" result=success"
 		if log := p.stderr.String(); strings.Count(log, "msg=audit") != lines || strings.Count(log, want) != lines {
-			t.Errorf("%s: %s", flag, log)
+			t.Errorf("with %s, want %d audit lines containing %q; log:\n%s", flag, lines, want, log)
 		}
 	}
 }
@@ -144,7 +144,8 @@ func TestConnectionWorksAfterSlowAuditLine(t *testing.T) {
 	for i, body := range []string{"", `{"namespace":["a"]}`} {
 		refused := p.do("POST", "/v1/namespaces", body)
 		if next := p.do("POST", "/v1/namespaces", fmt.Sprintf(`{"namespace":["%d"]}`, i), "Authorization", "Bearer token"); refused.status != 401 || next.status != 200 {
-			t.Errorf("%d for the body %q, then %d %s", refused.status, body, next.status, next.text)
+			t.Errorf("request with body %[2]q returned %[1]d and the next returned %[3]d %[4]s, want 401 and 200",
+				refused.status, body, next.status, next.text)
 		}
 	}
 }

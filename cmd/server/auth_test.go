@@ -25,15 +25,15 @@ func TestBearerTokens(t *testing.T) {
 	} {
 		a := p.do(http.MethodGet, "/v1/config", "", "Authorization", header)
 		if a.status != status {
-			t.Errorf("%q: %d %s", header, a.status, a.text)
+			t.Errorf("request with Authorization %q returned %d %s, want %d", header, a.status, a.text, status)
 		}
 		if status == 401 && (a.errorType() != "NotAuthorizedException" || !strings.HasPrefix(a.header.Get("WWW-Authenticate"), "Bearer")) {
-			t.Errorf("%q: %v %s", header, a.header, a.text)
+			t.Errorf("request with Authorization %q returned %v %s, want NotAuthorizedException with a Bearer challenge", header, a.header, a.text)
 		}
 	}
 	for _, path := range []string{"/healthz", "/metrics"} {
 		if a := p.do(http.MethodGet, path, ""); a.status != 200 {
-			t.Errorf("%s without a token: %d", path, a.status)
+			t.Errorf("GET %s without a token returned %d, want 200", path, a.status)
 		}
 	}
 	p.expectReady()
@@ -51,7 +51,7 @@ func TestBearerTokens(t *testing.T) {
 		{"expired", 401, ""}, {"token-of-ann", 200, ""}, {"renewed-token-of-ann", 200, "true"}, {"token-of-bob", 422, ""},
 	} {
 		if a := create(c.token); a.status != c.status || a.header.Get("Idempotency-Replayed") != c.replayed {
-			t.Errorf("request %d: %d %v %s", i, a.status, a.header, a.text)
+			t.Errorf("request %d returned %d %v %s, want %d with Idempotency-Replayed %q", i, a.status, a.header, a.text, c.status, c.replayed)
 		}
 	}
 	p.stop()
@@ -62,7 +62,7 @@ func TestBearerTokens(t *testing.T) {
 		}
 	}
 	if !strings.Contains(log, "principal=ann") {
-		t.Errorf("the log does not have the principal:\n%s", log)
+		t.Errorf("the log does not contain principal=ann:\n%s", log)
 	}
 }
 
@@ -80,7 +80,7 @@ func TestInvalidAuthFiles(t *testing.T) {
 	} {
 		code, _, stderr := run(t, append(args, "--listen=127.0.0.1:0", "--"+key, bad)...)
 		if code != exitFailure || !strings.Contains(stderr, key+": "+bad+":") || strings.Contains(stderr, "s3cr3t") {
-			t.Errorf("%s: exit code %d\n%s", key, code, stderr)
+			t.Errorf("invalid %s: exit code %d, want %d and an error that names the file but not the secret:\n%s", key, code, exitFailure, stderr)
 		}
 	}
 }
@@ -115,10 +115,10 @@ func TestWebPages(t *testing.T) {
 	} {
 		a := c.server.do(http.MethodPost, "/v1/namespaces", `{"namespace":["`+newKey(t)+`"]}`, c.headers...)
 		if a.status != c.status {
-			t.Errorf("%v: %d %s", c.headers, a.status, a.text)
+			t.Errorf("request with headers %v returned %d %s, want %d", c.headers, a.status, a.text, c.status)
 		}
 	}
 	if a := local.do(http.MethodGet, "/v1/namespaces", "", "Host", "evil.example"); a.status != 403 {
-		t.Errorf("a read with another host name: %d %s", a.status, a.text)
+		t.Errorf("GET with another host name returned %d %s, want 403", a.status, a.text)
 	}
 }

@@ -72,7 +72,7 @@ func startWithRules(t *testing.T, args ...string) authzServer {
 		{"/v1/namespaces/ns/tables", `{"name":"t2","schema":` + idSchema + `}`},
 	} {
 		if a := o.doAs("alice", http.MethodPost, c.path, c.body); a.status != 200 {
-			t.Fatalf("%s: %d %s", c.path, a.status, a.text)
+			t.Fatalf("POST %s returned %d %s, want 200", c.path, a.status, a.text)
 		}
 	}
 	return o
@@ -120,17 +120,17 @@ func TestKeyOfAnotherPrincipal(t *testing.T) {
 	first := create("alice")
 	location, _ := first.body["metadata-location"].(string)
 	if first.status != 200 || location == "" {
-		t.Fatalf("%d %s", first.status, first.text)
+		t.Fatalf("first request returned %d %s, want 200 with a metadata location", first.status, first.text)
 	}
 	before := o.records()
 	for principal, want := range map[string]string{"bob": "422 IdempotencyKeyReusedException", "carol": "403 ForbiddenException"} {
 		a := create(principal)
 		if got := fmt.Sprint(a.status, " ", a.errorType()); got != want || strings.Contains(a.text, location) || a.header.Get("Idempotency-Replayed") != "" {
-			t.Errorf("%s: %d %v %s", principal, a.status, a.header, a.text)
+			t.Errorf("request by %s returned %d %v %s, want %s and no replay", principal, a.status, a.header, a.text, want)
 		}
 	}
 	if again := create("alice"); again.text != first.text || again.header.Get("Idempotency-Replayed") != "true" {
-		t.Errorf("%d %s", again.status, again.text)
+		t.Errorf("alice's retry returned %d %s, want a replay of her first response", again.status, again.text)
 	}
 	after := o.records()
 	if after != before || !strings.Contains(after, key) {
@@ -153,10 +153,10 @@ func TestLostRight(t *testing.T) {
 				t.Helper()
 				a := o.doAs("alice", http.MethodDelete, "/v1/namespaces/ns/tables/t1", "", "Idempotency-Key", key)
 				if a.status != status || a.header.Get("Idempotency-Replayed") != replayed {
-					t.Errorf("%d %v %s", a.status, a.header, a.text)
+					t.Errorf("request returned %d %v %s, want %d with Idempotency-Replayed %q", a.status, a.header, a.text, status, replayed)
 				}
 				if status == 403 && (a.errorType() != "ForbiddenException" || !strings.Contains(a.text, "Not authorized to drop table ns.t1")) {
-					t.Error(a.text)
+					t.Errorf("403 body = %s, want ForbiddenException for dropping ns.t1", a.text)
 				}
 			}
 			drop(204, "")
@@ -200,14 +200,14 @@ func TestTransactionWithoutRight(t *testing.T) {
 	for _, other := range []string{"t2", "missing"} {
 		a := commit(change("t1"), change(other))
 		if a.status != 403 || a.errorType() != "ForbiddenException" || !strings.Contains(a.text, "write table ns."+other) {
-			t.Errorf("%d %s", a.status, a.text)
+			t.Errorf("transaction returned %d %s, want 403 ForbiddenException for ns.%s", a.status, a.text, other)
 		}
 	}
 	if after := load(); after != before || o.records() != records {
 		t.Errorf("t1 changed from\n%s\nto\n%s", before, after)
 	}
 	if a := commit(change("t1")); a.status != 204 || a.header.Get("Idempotency-Replayed") != "" || load() == before {
-		t.Errorf("%d %s", a.status, a.text)
+		t.Errorf("authorized transaction returned %d %s, want 204, no replay and a changed table", a.status, a.text)
 	}
 }
 
@@ -216,10 +216,10 @@ func TestSeparatorCausesNoWarning(t *testing.T) {
 	t.Parallel()
 	p := start(t, "--catalog.namespace-separator=%2E")
 	if status, body := testkit.Call(t, "GET", p.url+"/v1/config", ""); !strings.Contains(body, "%2E") {
-		t.Fatalf("%d %s", status, body)
+		t.Fatalf("GET /v1/config returned %d %s, want the configured separator", status, body)
 	}
 	if log := p.stderr.String(); strings.Contains(log, "NamespaceLevels") {
-		t.Error(log)
+		t.Errorf("the log has an unexpected warning about NamespaceLevels:\n%s", log)
 	}
 }
 
@@ -255,7 +255,7 @@ func TestRights(t *testing.T) {
 		{"nobody", "GET", "/v1/config", "", 401},
 	} {
 		if a := o.doAs(c.principal, c.method, c.path, c.body); a.status != c.status {
-			t.Errorf("%s %s %s: %d %s, want %d", c.principal, c.method, c.path, a.status, a.text, c.status)
+			t.Errorf("%s: %s %s returned %d %s, want %d", c.principal, c.method, c.path, a.status, a.text, c.status)
 		}
 	}
 }

@@ -166,11 +166,11 @@ func (s *benchmarkServer) send(b *testing.B, method, path, body, key string) {
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
 		text, _ := io.ReadAll(response.Body)
-		b.Errorf("%s %s: %s: %s", method, path, response.Status, text)
+		b.Errorf("%s %s returned %s %s, want 200", method, path, response.Status, text)
 		return
 	}
 	if _, err := io.Copy(io.Discard, response.Body); err != nil {
-		b.Errorf("%s %s: %v", method, path, err)
+		b.Errorf("read the response to %s %s: %v", method, path, err)
 	}
 }
 

@@ -53,7 +53,7 @@ func addRecord(b *testing.B, s store.Store, payload int) {
 		Binding: store.Binding{Operation: "updateTable /v1/namespaces/analytics%1Fevents/tables/page_views"},
 	}
 	if r, err := s.Reserve(b.Context(), claim); err != nil || !r.Acquired {
-		b.Fatalf("%+v, %v", r, err)
+		b.Fatalf("Reserve = %+v, %v, want an acquired reservation", r, err)
 	}
 	outcome := store.Outcome{
 		Status: http.StatusOK, Kind: store.KindBody, Header: http.Header{"Content-Type": {"application/json"}},

@@ -16,16 +16,16 @@ func TestCreateIsAppliedOnce(t *testing.T) {
 	key := newKey(t)
 	first, second := p.createNamespace("a", key), p.createNamespace("a", strings.ToUpper(key))
 	if first.status != 200 || second.status != 200 || first.text != second.text {
-		t.Errorf("%d %s, then %d %s", first.status, first.text, second.status, second.text)
+		t.Errorf("create returned %d %s and its retry %d %s, want identical 200s", first.status, first.text, second.status, second.text)
 	}
 	if first.header.Get("Idempotency-Replayed") != "" || second.header.Get("Idempotency-Replayed") != "true" {
-		t.Errorf("%v, then %v", first.header, second.header)
+		t.Errorf("response headers are %v and then %v, want Idempotency-Replayed on the retry only", first.header, second.header)
 	}
 	if other := p.createNamespace("a", newKey(t)); other.status != 409 {
-		t.Errorf("another key: %d %s", other.status, other.text)
+		t.Errorf("create with another key returned %d %s, want 409", other.status, other.text)
 	}
 	if reused := p.createNamespace("b", key); reused.status != 422 || reused.errorType() != "IdempotencyKeyReusedException" {
-		t.Errorf("another request: %d %s", reused.status, reused.text)
+		t.Errorf("another request with the same key returned %d %s, want 422 IdempotencyKeyReusedException", reused.status, reused.text)
 	}
 }
 
@@ -61,17 +61,17 @@ func TestRecordOutlivesManyKeys(t *testing.T) {
 				if a.status == 503 && a.header.Get("Retry-After") != "" && strings.Contains(a.text, "this attempt was not executed") {
 					refused++
 				} else if a.status != 404 {
-					t.Fatalf("%d %v %s", a.status, a.header, a.text)
+					t.Fatalf("request with a new key returned %d %v %s, want 404", a.status, a.header, a.text)
 				}
 			}
 			if refused != test.refused {
-				t.Errorf("%d keys were refused, want %d", refused, test.refused)
+				t.Errorf("%d keys were rejected, want %d", refused, test.refused)
 			}
 			if a := commit(key); first.status != 200 || a.text != first.text || a.header.Get("Idempotency-Replayed") != "true" {
-				t.Errorf("%d %s, then %d %v %s", first.status, first.text, a.status, a.header, a.text)
+				t.Errorf("commit returned %d %s and its retry %d %v %s, want a replayed 200", first.status, first.text, a.status, a.header, a.text)
 			}
 			if a := commit(newKey(t)); a.status != 200 || a.header.Get("Idempotency-Replayed") != "" {
-				t.Errorf("a new key: %d %s", a.status, a.text)
+				t.Errorf("commit with a new key returned %d %s, want 200 and no replay", a.status, a.text)
 			}
 		})
 	}
@@ -90,7 +90,7 @@ func TestLifetimeIsAdvertised(t *testing.T) {
 	} {
 		a := start(t, strings.Fields(args)...).do(http.MethodGet, "/v1/config", "")
 		if got := a.body["idempotency-key-lifetime"]; a.status != 200 || got != want {
-			t.Errorf("%q: %d, %v, want %v", args, a.status, got, want)
+			t.Errorf("with %q, GET /v1/config returned %d and lifetime %v, want 200 and %v", args, a.status, got, want)
 		}
 	}
 	defaults, _ := start(t, "--idempotency.enabled", "--idempotency.lifetime-in-defaults").do(http.MethodGet, "/v1/config", "").body["defaults"].(map[string]any)
@@ -99,13 +99,13 @@ func TestLifetimeIsAdvertised(t *testing.T) {
 	}
 	off := start(t)
 	if first, _, _ := strings.Cut(off.stderr.String(), "\n"); !strings.Contains(first, "idempotency is off") || !strings.Contains(first, "idempotency.enabled") {
-		t.Errorf("the first line of the log is %q", first)
+		t.Errorf("first log line = %q, want a notice that idempotency is off", first)
 	}
 	if a := off.createNamespace("a", "whatever"); a.status != 200 {
-		t.Errorf("a key without idempotency: %d %s", a.status, a.text)
+		t.Errorf("create with a key and idempotency off returned %d %s, want 200", a.status, a.text)
 	}
 	if a := off.createNamespace("a", "whatever"); a.status != 409 {
-		t.Errorf("the same key without idempotency: %d %s", a.status, a.text)
+		t.Errorf("retry with idempotency off returned %d %s, want 409", a.status, a.text)
 	}
 }
 
@@ -130,16 +130,17 @@ func TestReadsIgnoreTheKey(t *testing.T) {
 			} {
 				a := p.do(request.method, request.path, "", "Idempotency-Key", header)
 				if a.status != request.status || a.header.Get("Idempotency-Replayed") != "" {
-					t.Errorf("%s %s with key %q: %d %v", request.method, request.path, header, a.status, a.header)
+					t.Errorf("%s %s with key %q returned %d %v, want %d and no replay",
+						request.method, request.path, header, a.status, a.header, request.status)
 				}
 			}
 		}
 	}
 	if text := p.do(http.MethodGet, "/metrics", "").text; !strings.Contains(text, "\nonceberg_store_records 1\n") {
-		t.Errorf("reads have stored records:\n%s", text)
+		t.Errorf("want onceberg_store_records 1, because reads store no records:\n%s", text)
 	}
 	if a := p.createNamespace("b", key); a.status != 200 || a.header.Get("Idempotency-Replayed") != "" {
-		t.Errorf("the key of the reads was used: %d %s", a.status, a.text)
+		t.Errorf("create with the key that the reads used returned %d %s, want 200 and no replay", a.status, a.text)
 	}
 }
 
@@ -151,25 +152,26 @@ func TestNamespaceLevels(t *testing.T) {
 		p := start(t, "--idempotency.enabled", "--catalog.namespace-separator", separator)
 		for _, levels := range []string{`["a.b","c"]`, `["a","b"]`} {
 			if a := p.do(http.MethodPost, "/v1/namespaces", `{"namespace":`+levels+`}`); a.status != 200 {
-				t.Fatalf("create %s: %d %s", levels, a.status, a.text)
+				t.Fatalf("create %s returned %d %s, want 200", levels, a.status, a.text)
 			}
 		}
 		if a := p.do(http.MethodGet, "/v1/namespaces/a.b", ""); a.status != 404 {
-			t.Errorf(`["a.b"] and ["a","b"] are the same: %d %s`, a.status, a.text)
+			t.Errorf(`GET of namespace ["a.b"] returned %d %s, want 404 because it is not ["a","b"]`, a.status, a.text)
 		}
 		for _, path := range []string{"a.b%1Fc", "a.b%1fc", "a.b" + separator + "c"} {
 			if a := p.do(http.MethodGet, "/v1/namespaces/"+path, ""); !strings.Contains(a.text, `["a.b","c"]`) {
-				t.Errorf("GET %s: %d %s", path, a.status, a.text)
+				t.Errorf(`GET %s returned %d %s, want namespace ["a.b","c"]`, path, a.status, a.text)
 			}
 		}
 		if a := p.do(http.MethodGet, "/v1/namespaces?parent=a.b%1F", ""); a.status != 400 {
-			t.Errorf("an empty level: %d %s", a.status, a.text)
+			t.Errorf("listing a parent with an empty level returned %d %s, want 400", a.status, a.text)
 		}
 		key := newKey(t)
 		a := p.do(http.MethodPost, "/v1/namespaces/a.b%1Fc/properties", `{"updates":{"x":"y"}}`, "Idempotency-Key", key)
 		b := p.do(http.MethodPost, "/v1/namespaces/a%1Fb/properties", `{"updates":{"x":"y"}}`, "Idempotency-Key", key)
 		if a.status != 200 || b.status != 422 || b.errorType() != "IdempotencyKeyReusedException" {
-			t.Errorf("one key for two namespaces: %d %s, then %d %s", a.status, a.text, b.status, b.text)
+			t.Errorf("one key for two namespaces returned %d %s and then %d %s, want 200 and 422 IdempotencyKeyReusedException",
+				a.status, a.text, b.status, b.text)
 		}
 	}
 }
@@ -207,7 +209,8 @@ func TestErrorFormat(t *testing.T) {
 		message, _ := e["message"].(string)
 		if a.status != c.status || a.errorType() != c.errorType || e["code"] != float64(c.status) || message == "" ||
 			a.header.Get("Content-Type") != "application/json" {
-			t.Errorf("%s: %d %s %s", c.name, a.status, a.header.Get("Content-Type"), a.text)
+			t.Errorf("%s: got %d %s %s, want a JSON error with status %d and type %s",
+				c.name, a.status, a.header.Get("Content-Type"), a.text, c.status, c.errorType)
 		}
 	}
 	if a := p.do(http.MethodGet, "/v1/namespaces", ""); a.text != `{"namespaces":[]}` {
@@ -239,7 +242,7 @@ func TestResponsesWithoutBody(t *testing.T) {
 		lower := strings.ToLower(head)
 		if !strings.HasPrefix(head, "HTTP/1.1 "+c.status) || body != "" || strings.Contains(lower, "content-type") ||
 			strings.Contains(lower, "idempotency-replayed: true") != c.replayed {
-			t.Errorf("request %d:\n%s", i, response)
+			t.Errorf("request %d: want status %s, no body or Content-Type, and replayed=%v; got:\n%s", i, c.status, c.replayed, response)
 		}
 	}
 }

@@ -118,7 +118,7 @@ func TestComposeFile(t *testing.T) {
 		t.Error("the health check of the database does not use TCP")
 	}
 	if nodes != 3 {
-		t.Errorf("%d nodes", nodes)
+		t.Errorf("the Compose file has %d nodes, want 3", nodes)
 	}
 }
 
@@ -142,17 +142,17 @@ func TestComposeSettings(t *testing.T) {
 			}
 			var out, problems bytes.Buffer
 			if code := runCommandLine(t.Context(), []string{"config"}, strings.NewReader(""), &out, &problems); code != exitOK {
-				t.Fatalf("exit code %d\n%s", code, &problems)
+				t.Fatalf("server config: exit code %d, want 0\n%s", code, &problems)
 			}
 			if text := out.String(); strings.Contains(text, "p4ssw0rd") || !strings.Contains(text, "postgres://onceberg@database:5432/onceberg") {
-				t.Errorf("the configuration is\n%s", text)
+				t.Errorf("want the DSN without the password; server config printed:\n%s", text)
 			}
 			got, err := settings.Load(settings.Sources{Environ: environ})
 			if err != nil {
 				t.Fatal(err)
 			}
 			if !got.SharesDatabase() || got.Listen != "0.0.0.0:8181" || got.Catalog.SQL.Password != "p4ssw0rd" {
-				t.Errorf("the settings are %+v", got)
+				t.Errorf("settings = %+v, want a shared database, listen address 0.0.0.0:8181 and the password", got)
 			}
 			if dir := image["VOLUME"][0]; got.DataFolder != dir || !strings.HasPrefix(got.Catalog.Warehouse, "file:"+dir) {
 				t.Errorf("data in %s, tables in %s, but the volume is %s", got.DataFolder, got.Catalog.Warehouse, dir)
@@ -180,7 +180,7 @@ func checkProxy(t *testing.T, name string, s service, got *settings.Settings) {
 		known = known || server[1] == name && server[2] == name+":"+port
 	}
 	if serves := slices.Equal(s.Command, []string{"serve"}); known != serves {
-		t.Errorf("%s is a node: %v; haproxy.cfg contains it: %v", name, serves, known)
+		t.Errorf("%s: is a node = %v, but listed in haproxy.cfg = %v", name, serves, known)
 	}
 	match := serverTimeout.FindStringSubmatch(text)
 	if timeout, err := time.ParseDuration(match[1]); err != nil || timeout <= got.Idempotency.ExecutionTimeout {
@@ -189,7 +189,7 @@ func checkProxy(t *testing.T, name string, s service, got *settings.Settings) {
 	var seconds, failures int
 	_, check, _ := strings.Cut(text, "check inter ")
 	if _, err := fmt.Sscanf(check, "%ds fall %d", &seconds, &failures); err != nil || time.Duration(seconds*failures)*time.Second >= settings.DefaultShutdownDelay {
-		t.Errorf("the proxy needs %d seconds to notice that a node stops (%v)", seconds*failures, err)
+		t.Errorf("the proxy takes %d seconds to notice a stopping node (error %v), want less than the shutdown delay", seconds*failures, err)
 	}
 	if !regexp.MustCompile(`(?m)^    retry-on conn-failure$`).MatchString(text) {
 		t.Error("the proxy may retry mutations")
@@ -227,7 +227,7 @@ func TestImage(t *testing.T) {
 		}
 		for _, source := range words[:len(words)-1] {
 			if _, err := os.Stat(filepath.Join("../..", source)); err != nil || slices.Contains(ignored, source) {
-				t.Errorf("COPY %s: %v", source, err)
+				t.Errorf("COPY source %s is missing or ignored: %v", source, err)
 			}
 		}
 	}
@@ -266,16 +266,16 @@ func TestImageIsBuilt(t *testing.T) {
 		cmd.Dir = "../.."
 		cmd.Env = append(os.Environ(), "VERSION=v1.2.3-built")
 		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("%s: %v\n%s", line, err, out)
+			t.Fatalf("run %s: %v\n%s", line, err, out)
 		}
 	}
 	version, err := exec.CommandContext(t.Context(), filepath.Join(dir, "server"), "version").Output()
 	if err != nil || !strings.HasPrefix(string(version), "onceberg server v1.2.3-built ") {
-		t.Errorf("the version is %q, %v", version, err)
+		t.Errorf("version = %q, %v, want v1.2.3-built", version, err)
 	}
 	migrate := exec.CommandContext(t.Context(), filepath.Join(dir, "server"), "migrate", "--data-folder", filepath.Join(dir, "data"))
 	migrate.Env = []string{}
 	if out, err := migrate.CombinedOutput(); err != nil || !strings.Contains(string(out), "up to date") {
-		t.Errorf("%v\n%s", err, out)
+		t.Errorf("migrate: got error %v, want \"up to date\"; output:\n%s", err, out)
 	}
 }

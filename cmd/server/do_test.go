@@ -61,7 +61,7 @@ func TestExitCodes(t *testing.T) {
 			t.Parallel()
 			code, _, stderr := run(t, c.args...)
 			if code != c.code || !strings.Contains(stderr, c.want) || strings.Contains(stderr, "s3cr3t") {
-				t.Errorf("exit code %d, want %d\n%s", code, c.code, stderr)
+				t.Errorf("exit code %d, want %d and %q without the secret\n%s", code, c.code, c.want, stderr)
 			}
 		})
 	}
@@ -78,7 +78,7 @@ func TestUnusableDataFolder(t *testing.T) {
 	var errs strings.Builder
 	code := runCommandLine(t.Context(), []string{"--listen=127.0.0.1:0", "--data-folder", dir}, strings.NewReader(""), io.Discard, &errs)
 	if code != exitFailure || !strings.Contains(errs.String(), "server: data-folder: ") || !strings.Contains(errs.String(), database) {
-		t.Errorf("exit code %d\n%s", code, &errs)
+		t.Errorf("exit code %d, want a failure that names data-folder and its path\n%s", code, &errs)
 	}
 }
 
@@ -91,7 +91,7 @@ func TestConfigCommand(t *testing.T) {
 	t.Setenv("ONCEBERG_IDEMPOTENCY_SQL_PASSWORD", "s3cr3t")
 	code, stdout, stderr := run(t, "config", "--config", file, "--idempotency.key-lifetime", "PT1H")
 	if code != exitOK || stderr != "" || strings.Contains(stdout, "s3cr3t") {
-		t.Fatalf("exit code %d\n%s%s", code, stderr, stdout)
+		t.Fatalf("server config: exit code %d, want 0 with no errors or secrets\n%s%s", code, stderr, stdout)
 	}
 	for _, line := range []string{
 		"listen: 127.0.0.1:8181\n",
@@ -106,6 +106,6 @@ func TestConfigCommand(t *testing.T) {
 	}
 	t.Setenv("ONCEBERG_IDEMPOTENCY_LEESE", "PT2S")
 	if code, stdout, stderr := run(t, "config"); code != exitBadInput || stdout != "" || !strings.Contains(stderr, "ONCEBERG_IDEMPOTENCY_LEESE") {
-		t.Errorf("exit code %d\n%s%s", code, stderr, stdout)
+		t.Errorf("server config: exit code %d, want a usage error that names the unknown variable\n%s%s", code, stderr, stdout)
 	}
 }

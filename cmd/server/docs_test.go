@@ -66,12 +66,12 @@ func TestAlertCountersStartAtZero(t *testing.T) {
 	metrics := start(t, "--idempotency.enabled").do(http.MethodGet, "/metrics", "").text
 	counters := regexp.MustCompile(`events_total\{`+outcomeMatch.String()).FindAllStringSubmatch(readRepositoryFile(t, "deploy/prometheus-rules.yaml"), -1)
 	if len(counters) == 0 {
-		t.Fatal("the alerts use no counters of events")
+		t.Fatal("the alerts use no event counters")
 	}
 	for _, match := range counters {
 		for outcome := range strings.SplitSeq(match[1], "|") {
 			if !strings.Contains(metrics, `onceberg_idempotency_events_total{operation="updateTable",outcome="`+outcome+`"} 0`) {
-				t.Errorf("the counter of %s does not start at 0", outcome)
+				t.Errorf("the counter for %s does not start at 0", outcome)
 			}
 		}
 	}
@@ -129,7 +129,7 @@ func TestDocumentedAlerts(t *testing.T) {
 		}
 	}
 	if documented := strings.Count(documentation, "| `Onceberg"); count == 0 || documented != count {
-		t.Errorf("%d alerts, %d documented", count, documented)
+		t.Errorf("%d alerts are defined, but %d are documented", count, documented)
 	}
 }
 
@@ -151,11 +151,11 @@ func TestDashboard(t *testing.T) {
 		t.Fatal(err)
 	}
 	if dashboard.UID == "" || dashboard.Title == "" || len(dashboard.Templating.List) == 0 || len(dashboard.Panels) == 0 {
-		t.Errorf("%+v", dashboard)
+		t.Errorf("dashboard = %+v, want a UID, title, variables and panels", dashboard)
 	}
 	for i, a := range dashboard.Panels {
 		if len(a.Targets) == 0 || a.GridPos.X+a.GridPos.W > 24 {
-			t.Errorf("%s: %+v", a.Title, a)
+			t.Errorf("panel %s = %+v, want targets and a position within 24 columns", a.Title, a)
 		}
 		for _, b := range dashboard.Panels[:i] {
 			p, q := a.GridPos, b.GridPos

@@ -27,7 +27,7 @@ func TestFailingPurge(t *testing.T) {
 	create()
 	files, err := filepath.Glob(warehouse + "/t/metadata/*.json")
 	if len(files) != 1 {
-		t.Fatal(files, err)
+		t.Fatalf("found files %v, %v, want exactly one", files, err)
 	}
 	if err := os.WriteFile(files[0], []byte("damaged"), 0o600); err != nil {
 		t.Fatal(err)

@@ -75,7 +75,7 @@ func startWith(t testing.TB, timing node.Timing, log io.Writer, args ...string) 
 		cancel()
 		p.wait()
 		if panicLine.MatchString(p.stderr.String()) {
-			t.Error("the server has recovered a panic")
+			t.Error("the server recovered from a panic")
 		}
 		if t.Failed() {
 			t.Logf("log of the server:\n%s", p.stderr.Tail())
@@ -106,7 +106,7 @@ func (p *process) wait() int {
 		p.exited <- code
 		return code
 	case <-time.After(testTimeout):
-		p.t.Fatalf("the server does not stop\n%s", p.stderr)
+		p.t.Fatalf("timed out waiting for the server to stop\n%s", p.stderr)
 		return -1
 	}
 }
@@ -155,12 +155,12 @@ func (p *process) do(method, path, body string, headers ...string) httpResponse 
 	}
 	response, err := p.client.Do(request)
 	if err != nil {
-		p.t.Fatalf("%s %s: %v", method, path, err)
+		p.t.Fatalf("%s %s failed: %v", method, path, err)
 	}
 	defer response.Body.Close()
 	text, err := io.ReadAll(response.Body)
 	if err != nil {
-		p.t.Fatalf("%s %s: %v", method, path, err)
+		p.t.Fatalf("read the response to %s %s: %v", method, path, err)
 	}
 	a := httpResponse{status: response.StatusCode, header: response.Header, text: strings.TrimSpace(string(text))}
 	_ = json.Unmarshal(text, &a.body) // /metrics is not JSON
@@ -171,7 +171,7 @@ func (p *process) do(method, path, body string, headers ...string) httpResponse 
 func (p *process) expectReady() {
 	p.t.Helper()
 	if a := p.do(http.MethodGet, "/readyz", ""); a.status != http.StatusOK || a.text != `{"status":"ready"}` {
-		p.t.Errorf("readyz: %d %s", a.status, a.text)
+		p.t.Errorf("GET /readyz returned %d %s, want 200 ready", a.status, a.text)
 	}
 }
 

@@ -16,7 +16,7 @@ func headingsByFlag(t *testing.T, command ...string) map[string][]string {
 	t.Helper()
 	code, help, stderr := run(t, append(command, "--help")...)
 	if code != exitOK || stderr != "" {
-		t.Fatalf("exit code %d\n%s", code, stderr)
+		t.Fatalf("help: exit code %d, want 0 and no errors\n%s", code, stderr)
 	}
 	headings := map[string][]string{}
 	for section := range strings.SplitSeq(help, "\n\n") {
@@ -52,7 +52,8 @@ func TestHelpListsEachSettingOnceUnderItsTopic(t *testing.T) {
 			}
 		}
 		if len(headings["config"]) != 1 || headings["max-request-body"] != nil {
-			t.Errorf("%q: --config is under %q, and a deprecated flag under %q", command, headings["config"], headings["max-request-body"])
+			t.Errorf("%q: --config is under %q and a deprecated flag under %q, want one heading and none",
+				command, headings["config"], headings["max-request-body"])
 		}
 	}
 }
@@ -62,7 +63,7 @@ func TestHelpShowsBooleanFlagsWithoutAValue(t *testing.T) {
 	for _, command := range []string{"", "serve", "config", "migrate --print=false", "version"} {
 		code, help, _ := run(t, strings.Fields(command+" --help")...)
 		if code != exitOK || !strings.Contains(help, "--help  ") || strings.Contains(help, "[=") {
-			t.Errorf("%q: exit code %d\n%s", command, code, help)
+			t.Errorf("%q: exit code %d, want 0 and boolean flags without a value\n%s", command, code, help)
 		}
 	}
 }

@@ -41,18 +41,18 @@ func TestSlowSenders(t *testing.T) {
 	}
 	refused := <-responded
 	if r := refused.response; r == nil || r.StatusCode != 503 || r.Header.Get("Retry-After") == "" {
-		t.Fatalf("the response to a slow sender is %+v", r)
+		t.Fatalf("response to the slow sender = %+v, want 503 with Retry-After", r)
 	}
 	for _, s := range senders {
 		io.WriteString(s, s.body[100_000:])
 	}
 	if r := (<-responded).response; r == nil || r.StatusCode != 200 {
-		t.Errorf("the response to the other slow sender is %+v", r)
+		t.Errorf("response to the other slow sender = %+v, want 200", r)
 	}
 	// Now the place for a slow sender is free, so the speed of the retry does not matter.
 	retry := p.do(http.MethodPost, "/v1/namespaces", refused.body, "Idempotency-Key", refused.key)
 	if retry.status != 200 || retry.header.Get("Idempotency-Replayed") != "" {
-		t.Errorf("the retry gets %d %s", retry.status, retry.text)
+		t.Errorf("retry returned %d %s, want 200 and no replay", retry.status, retry.text)
 	}
 }
 
@@ -76,7 +76,8 @@ func TestCompressedReplay(t *testing.T) {
 				first = string(body)
 			}
 			if err != nil || response.StatusCode != 200 || string(body) != first || response.Uncompressed != (enabled && accepts) {
-				t.Errorf("enabled %v, request %d: status %d, compressed %v, %v: %.100s", enabled, i, response.StatusCode, response.Uncompressed, err, body)
+				t.Errorf("enabled=%v, request %d: got status %d, compressed %v, error %v, body %.100s; want 200, compressed %v and the first body",
+					enabled, i, response.StatusCode, response.Uncompressed, err, body, enabled && accepts)
 			}
 		}
 	}

@@ -31,7 +31,7 @@ func TestRequestAndAuditLinesHaveTheKey(t *testing.T) {
 		{"bob", "a \"b\"\tlevel=ERROR\xff", "a%20%22b%22%09level=ERROR%FF", 400, "BadRequestException"},
 	} {
 		if a := p.doAs(c.principal, http.MethodPost, table, commit, "Idempotency-Key", c.sent); a.status != c.status || a.errorType() != c.errorType {
-			t.Fatalf("%s with key %q: %d %s", c.principal, c.sent, a.status, a.text)
+			t.Fatalf("commit by %s with key %q returned %d %s, want %d %s", c.principal, c.sent, a.status, a.text, c.status, c.errorType)
 		}
 		want = append(want, fmt.Sprintln("request", c.status, c.logged), fmt.Sprintln("audit", c.status, c.logged))
 	}
@@ -46,7 +46,7 @@ func TestRequestAndAuditLinesHaveTheKey(t *testing.T) {
 			Key    *string
 		}
 		if err := json.Unmarshal([]byte(text), &line); err != nil || strings.Contains(text, `"":`) {
-			t.Fatalf("not JSON, or with an empty field: %s", text)
+			t.Fatalf("log line is not valid JSON or has an empty field name: %s", text)
 		}
 		if line.Key != nil && (line.Msg == "request" || line.Msg == "audit") {
 			got = append(got, fmt.Sprintln(line.Msg, line.Status, *line.Key))

@@ -28,7 +28,7 @@ func TestAccessLog(t *testing.T) {
 	for text := range strings.Lines(p.stderr.String()) {
 		var l line
 		if err := json.Unmarshal([]byte(text), &l); err != nil {
-			t.Fatalf("not JSON: %s", text)
+			t.Fatalf("log line is not valid JSON: %s", text)
 		}
 		if l.Msg == "request" {
 			requests = append(requests, l)
@@ -63,7 +63,7 @@ func TestServersHaveTheirOwnLogs(t *testing.T) {
 	first, second := start(t, "--log.level=debug"), start(t, "--log.level=debug")
 	first.do(http.MethodGet, "/nope", "")
 	if !strings.Contains(first.stderr.String(), "request failed") || strings.Contains(second.stderr.String(), "request failed") {
-		t.Errorf("the first log is\n%s\nthe second log is\n%s", first.stderr, second.stderr)
+		t.Errorf("want \"request failed\" only in the first log:\n%s\nsecond log:\n%s", first.stderr, second.stderr)
 	}
 }
 
@@ -76,11 +76,11 @@ func TestRequestIDs(t *testing.T) {
 		a := p.do(http.MethodGet, "/v1/config", "", "X-Request-Id", given)
 		id := a.header.Get("X-Request-Id")
 		if (id == given) != kept || len(id) < 16 {
-			t.Errorf("%q became %q", given, id)
+			t.Errorf("request ID %q became %q, want kept = %v and at least 16 characters", given, id, kept)
 		}
 	}
 	first := p.do(http.MethodGet, "/v1/config", "").header.Get("X-Request-Id")
 	if second := p.do(http.MethodGet, "/v1/config", "").header.Get("X-Request-Id"); first == second {
-		t.Errorf("two requests have the id %q", first)
+		t.Errorf("two requests have the same ID %q", first)
 	}
 }

@@ -60,7 +60,7 @@ func TestPanics(t *testing.T) {
 		e.ServeHTTP(w, r)
 		if w.Code != 500 || w.Header().Get("Content-Type") != "application/json" ||
 			!strings.Contains(w.Body.String(), `"type":"InternalServerException","code":500`) || strings.Contains(w.Body.String(), "s3cr3t") {
-			t.Errorf("%s: %d %v %s", c.method, w.Code, w.Header(), w.Body)
+			t.Errorf("%s returned %d %v %s, want a JSON 500 InternalServerException without the panic value", c.method, w.Code, w.Header(), w.Body)
 		}
 	}
 	if got := strings.Count(log.String(), "stack="); got != 3 {

@@ -21,7 +21,7 @@ func TestBehindPgBouncer(t *testing.T) {
 		clients.Go(func() {
 			first, second := p.createNamespace(name, key), p.createNamespace(name, key)
 			if first.status != 200 || second.header.Get("Idempotency-Replayed") != "true" {
-				t.Errorf("%d %s, then %d %s", first.status, first.text, second.status, second.text)
+				t.Errorf("request returned %d %s and its retry %d %s, want 200 and a replay", first.status, first.text, second.status, second.text)
 			}
 		})
 	}

@@ -61,7 +61,7 @@ func TestMySQLAccountOfTheManual(t *testing.T) {
 		{"DELETE", "/v1/namespaces/a/tables/t?purgeRequested=true", ""},
 	} {
 		if r := p.do(request[0], request[1], request[2], "Idempotency-Key", newKey(t)); r.status >= 300 {
-			t.Errorf("%v: %d %s", request, r.status, r.text)
+			t.Errorf("request %v returned %d %s, want success", request, r.status, r.text)
 		}
 	}
 }

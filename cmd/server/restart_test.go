@@ -21,19 +21,19 @@ func TestRestartWithMemoryStore(t *testing.T) {
 	key := uuid.Must(uuid.NewV7()).String()
 	first := start(t, "--data-folder", dir, "--idempotency.enabled", memoryStore)
 	if a := create(first, key); a.status != 200 {
-		t.Fatalf("%d %s", a.status, a.text)
+		t.Fatalf("first create returned %d %s, want 200", a.status, a.text)
 	}
 	if code := first.stop(); code != 0 || !strings.Contains(first.stderr.String(), "records are kept in memory") {
-		t.Errorf("exit code %d, or no warning in the log\n%s", code, first.stderr)
+		t.Errorf("exit code %d, want 0 and a warning about the in-memory store\n%s", code, first.stderr)
 	}
 	if _, err := os.Stat(filepath.Join(dir, "catalog.db")); err != nil {
 		t.Error(err)
 	}
 	second := start(t, "--data-folder", dir, "--idempotency.enabled", memoryStore)
 	if a := create(second, key); !a.isServerError("CommitStateUnknownException", "attempt of this request was lost") {
-		t.Errorf("the retry got %d %s", a.status, a.text)
+		t.Errorf("retry returned %d %s, want CommitStateUnknownException for a lost attempt", a.status, a.text)
 	}
 	if a := create(second, uuid.Must(uuid.NewV7()).String()); a.status != 409 || a.errorType() != "AlreadyExistsException" {
-		t.Errorf("a new request got %d %s", a.status, a.text)
+		t.Errorf("create with a new key returned %d %s, want 409 AlreadyExistsException", a.status, a.text)
 	}
 }

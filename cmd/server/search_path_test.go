@@ -46,13 +46,13 @@ func TestMigrateWithSchemaOfRole(t *testing.T) {
 				return code, stderr
 			}
 			if code, stderr := migrate(adminDSN); code != exitOK {
-				t.Fatalf("first migrate: exit code %d\n%s", code, stderr)
+				t.Fatalf("first migrate: exit code %d, want 0\n%s", code, stderr)
 			}
 
 			dsn, errParse := url.Parse(adminDSN)
 			admin, errOpen := sql.Open("pgx", adminDSN)
 			if errParse != nil || errOpen != nil {
-				t.Fatal(errParse, errOpen)
+				t.Fatalf("parse the DSN: %v; open the database: %v", errParse, errOpen)
 			}
 			defer admin.Close()
 			role := dsn.Path[1:]
@@ -84,7 +84,7 @@ func TestMigrateWithSchemaOfRole(t *testing.T) {
 			if test.want == created { // a second catalog stays usable with the default path
 				dsn.RawQuery, _, _ = strings.Cut(dsn.RawQuery, "&search_path=")
 				if code, stderr := migrate(dsn.String()); code != exitOK {
-					t.Errorf("migrate of the second catalog: exit code %d\n%s", code, stderr)
+					t.Errorf("migrate of the second catalog: exit code %d, want 0\n%s", code, stderr)
 				}
 			}
 		})

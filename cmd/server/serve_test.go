@@ -29,7 +29,7 @@ func (p *process) beginCreate(t *testing.T, name string) (conn net.Conn, finish 
 	reader := bufio.NewReader(conn)
 	// The server sends 100 Continue when the handler starts reading the body.
 	if line, err := reader.ReadString('\n'); err != nil || !strings.Contains(line, "100 Continue") {
-		t.Fatalf("%q, %v", line, err)
+		t.Fatalf("read %q, %v, want 100 Continue", line, err)
 	}
 	if _, err := reader.ReadString('\n'); err != nil {
 		t.Fatal(err)
@@ -38,7 +38,7 @@ func (p *process) beginCreate(t *testing.T, name string) (conn net.Conn, finish 
 		fmt.Fprint(conn, body)
 		response, err := http.ReadResponse(reader, nil)
 		if err != nil {
-			t.Fatalf("the running request got no response: %v\n%s", err, p.stderr)
+			t.Fatalf("the in-flight request got no response: %v\n%s", err, p.stderr)
 		}
 		response.Body.Close()
 		return response
@@ -57,14 +57,14 @@ func TestShutdownWaitsForRequests(t *testing.T) {
 	}
 	select {
 	case code := <-p.exited:
-		t.Fatalf("the server stopped with %d during a request", code)
+		t.Fatalf("the server exited with code %d during a request", code)
 	default:
 	}
 	if response := finish(); response.StatusCode != http.StatusOK {
-		t.Errorf("the running request got %d", response.StatusCode)
+		t.Errorf("the in-flight request returned %d, want 200", response.StatusCode)
 	}
 	if code := p.wait(); code != exitOK {
-		t.Errorf("exit code %d\n%s", code, p.stderr)
+		t.Errorf("exit code %d, want 0\n%s", code, p.stderr)
 	}
 }
 
@@ -74,7 +74,7 @@ func TestShutdownTimeout(t *testing.T) {
 	conn, _ := p.beginCreate(t, "a")
 	defer conn.Close()
 	if code := p.stop(); code != exitFailure || !strings.Contains(p.stderr.String(), "were aborted") {
-		t.Errorf("exit code %d\n%s", code, p.stderr)
+		t.Errorf("exit code %d, want a failure that reports aborted requests\n%s", code, p.stderr)
 	}
 }
 
@@ -89,10 +89,10 @@ func TestClientThatDoesNotRead(t *testing.T) {
 	p.createNamespace("a", "")
 	table := `{"name":"t","schema":{"type":"struct","fields":[]},"properties":{"a":"` + value + `"}}`
 	if a := p.do(http.MethodPost, "/v1/namespaces/a/tables", table); a.status != http.StatusOK {
-		t.Fatalf("%d %.1000s", a.status, a.text)
+		t.Fatalf("create table returned %d %.1000s, want 200", a.status, a.text)
 	}
 	if a := p.do(http.MethodGet, "/v1/namespaces/a/tables/t", ""); !strings.Contains(a.text, value) {
-		t.Errorf("a long response is cut: %d, %d bytes", a.status, len(a.text))
+		t.Errorf("a long response was truncated: status %d, %d bytes", a.status, len(a.text))
 	}
 	p.stop()
 
@@ -115,10 +115,10 @@ func TestClientThatDoesNotRead(t *testing.T) {
 		_, err = fmt.Fprintf(conn, "GET /v1/namespaces/a/tables/t HTTP/1.1\r\nHost: localhost\r\nPadding: %.4000s\r\n\r\n", value)
 	}
 	if errors.Is(err, os.ErrDeadlineExceeded) {
-		t.Error("the server has not closed the connection")
+		t.Error("the server did not close the connection")
 	}
 	if code := p.stop(); code != exitOK {
-		t.Errorf("exit code %d\n%s", code, p.stderr)
+		t.Errorf("exit code %d, want 0\n%s", code, p.stderr)
 	}
 }
 
@@ -131,7 +131,7 @@ func TestSignalStops(t *testing.T) {
 			t.Fatal(err)
 		}
 		if code := p.wait(); code != exitOK {
-			t.Errorf("%v: exit code %d\n%s", signal, code, p.stderr)
+			t.Errorf("%v: exit code %d, want 0\n%s", signal, code, p.stderr)
 		}
 	}
 }
@@ -141,6 +141,6 @@ func TestAddressInUse(t *testing.T) {
 	p := start(t)
 	code, _, stderr := run(t, "--listen", strings.TrimPrefix(p.url, "http://"))
 	if code != exitFailure || !strings.Contains(stderr, "listen") {
-		t.Errorf("exit code %d\n%s", code, stderr)
+		t.Errorf("exit code %d, want a failure to listen\n%s", code, stderr)
 	}
 }

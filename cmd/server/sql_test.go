@@ -40,12 +40,13 @@ func TestSQLStore(t *testing.T) {
 			first := p.createNamespace("a", key)
 			p.expectReady()
 			if code := p.stop(); code != exitOK {
-				t.Fatalf("exit code %d\n%s", code, p.stderr)
+				t.Fatalf("exit code %d, want 0\n%s", code, p.stderr)
 			}
 			p = start(t, args...)
 			second := p.createNamespace("a", key)
 			if first.status != 200 || second.status != 200 || second.text != first.text || second.header.Get("Idempotency-Replayed") != "true" {
-				t.Errorf("%d %s, then %d %v %s", first.status, first.text, second.status, second.header, second.text)
+				t.Errorf("request returned %d %s and its retry %d %v %s, want a replayed 200",
+					first.status, first.text, second.status, second.header, second.text)
 			}
 		})
 	}
@@ -55,11 +56,11 @@ func TestSQLStore(t *testing.T) {
 func migrateDatabase(t *testing.T, args []string) {
 	t.Helper()
 	if code, _, stderr := run(t, append(args, "--listen=127.0.0.1:0")...); code != exitFailure || !strings.Contains(stderr, "server migrate") {
-		t.Fatalf("without tables: exit code %d\n%s", code, stderr)
+		t.Fatalf("start without tables: exit code %d, want a failure that suggests server migrate\n%s", code, stderr)
 	}
 	for range 2 {
 		if code, stdout, stderr := run(t, append([]string{"migrate"}, args...)...); code != exitOK || stdout != "the tables are up to date\n" {
-			t.Fatalf("migrate: exit code %d\n%s%s", code, stdout, stderr)
+			t.Fatalf("migrate: exit code %d, want 0 and \"the tables are up to date\"\n%s%s", code, stdout, stderr)
 		}
 	}
 }
@@ -87,16 +88,17 @@ func TestSharedDatabase(t *testing.T) {
 			first := create()
 			p.expectReady()
 			if code := p.stop(); code != exitOK {
-				t.Fatalf("exit code %d\n%s", code, p.stderr)
+				t.Fatalf("exit code %d, want 0\n%s", code, p.stderr)
 			}
 			p = start(t, args...)
 			second := create()
 			if first.status != 200 || second.text != first.text || second.header.Get("Idempotency-Replayed") != "true" ||
 				second.header.Get("ETag") == "" || second.header.Get("ETag") != first.header.Get("ETag") {
-				t.Errorf("%d %s, then %d %v %s", first.status, first.text, second.status, second.header, second.text)
+				t.Errorf("request returned %d %s and its retry %d %v %s, want a replayed 200 with the same ETag",
+					first.status, first.text, second.status, second.header, second.text)
 			}
 			if a := p.do(http.MethodGet, "/v1/namespaces/a/tables/t", ""); a.status != 200 || a.text != first.text {
-				t.Errorf("%d %s", a.status, a.text)
+				t.Errorf("load returned %d %s, want 200 with the created table", a.status, a.text)
 			}
 		})
 	}
@@ -113,7 +115,7 @@ func TestDamagedRecord(t *testing.T) {
 			dsn, key := databases["sqlite"](t), newKey(t)
 			p := start(t, "--idempotency.enabled", "--catalog.dsn", dsn)
 			if a := p.createNamespace("a", key); a.status != 200 {
-				t.Fatalf("%d %s", a.status, a.text)
+				t.Fatalf("first create returned %d %s, want 200", a.status, a.text)
 			}
 			db, err := sqlstore.OpenDB(t.Context(), dsn, sqlstore.Options{})
 			if err != nil {
@@ -124,10 +126,10 @@ func TestDamagedRecord(t *testing.T) {
 				t.Fatal(err)
 			}
 			if a := p.createNamespace("a", key); !a.isServerError("InternalServerException", "its record cannot be replayed") || a.header.Get("Idempotency-Replayed") != "" {
-				t.Errorf("%d %v %s", a.status, a.header, a.text)
+				t.Errorf("retry returned %d %v %s, want InternalServerException and no replay", a.status, a.header, a.text)
 			}
 			if log := p.stderr.String(); strings.Count(log, "level=ERROR") != 1 || !strings.Contains(log, "key "+key[:8]) {
-				t.Errorf("the log is\n%s", log)
+				t.Errorf("want one ERROR line that names the key; log:\n%s", log)
 			}
 		})
 	}
@@ -142,7 +144,7 @@ func TestNewerTables(t *testing.T) {
 			t.Parallel()
 			dsn := database(t)
 			if code, _, stderr := run(t, "migrate", "--catalog.dsn="+dsn); code != exitOK {
-				t.Fatalf("migrate: exit code %d\n%s", code, stderr)
+				t.Fatalf("migrate: exit code %d, want 0\n%s", code, stderr)
 			}
 			db, err := sqlstore.OpenDB(t.Context(), dsn, sqlstore.Options{})
 			if err != nil {
@@ -160,13 +162,13 @@ func TestNewerTables(t *testing.T) {
 			p.expectReady()
 			addMigration("0100")
 			if a := p.do(http.MethodGet, "/readyz", ""); a.status != 503 {
-				t.Errorf("readyz: %d %s", a.status, a.text)
+				t.Errorf("GET /readyz returned %d %s, want 503", a.status, a.text)
 			}
 			for _, command := range []string{"serve", "migrate"} {
 				code, _, stderr := run(t, command, "--listen=127.0.0.1:0", "--catalog.dsn="+dsn)
 				if code != exitFailure || !strings.Contains(stderr, "a newer release has changed the tables (migration 0100)") ||
 					strings.Contains(stderr, "server migrate") {
-					t.Errorf("%s: exit code %d\n%s", command, code, stderr)
+					t.Errorf("%s: exit code %d, want a failure that blames a newer release and does not suggest migrating\n%s", command, code, stderr)
 				}
 			}
 		})
@@ -184,7 +186,7 @@ func TestPrintedMigrations(t *testing.T) {
 		code, stdout, stderr := run(t, "migrate", "--print", sqlStore, "--idempotency.sql.dsn", dsn)
 		if code != exitOK || !strings.Contains(stdout, "iceberg_idempotency_key_meta") || !strings.Contains(strings.ToUpper(stdout), columnType) ||
 			strings.Contains(stdout, "s3cr3t") {
-			t.Errorf("%s: exit code %d\n%s%s", dsn, code, stderr, stdout)
+			t.Errorf("%s: exit code %d, want 0 and the SQL without the secret\n%s%s", dsn, code, stderr, stdout)
 		}
 	}
 }
@@ -201,21 +203,21 @@ func TestDatabaseOutage(t *testing.T) {
 	p := start(t, args...)
 	database.Stop(t)
 	if a := p.do(http.MethodGet, "/readyz", ""); a.status != 503 || !strings.Contains(a.text, "store") {
-		t.Errorf("readyz: %d %s", a.status, a.text)
+		t.Errorf("GET /readyz returned %d %s, want 503 naming the store", a.status, a.text)
 	}
 	if a := p.do(http.MethodGet, "/healthz", ""); a.status != 200 || a.text != `{"status":"ok"}` {
-		t.Errorf("healthz: %d %s", a.status, a.text)
+		t.Errorf("GET /healthz returned %d %s, want 200 ok", a.status, a.text)
 	}
 	if a := p.createNamespace("a", newKey(t)); a.status != 503 || a.header.Get("Retry-After") == "" {
-		t.Errorf("keyed: %d %v %s", a.status, a.header, a.text)
+		t.Errorf("keyed create returned %d %v %s, want 503 with Retry-After", a.status, a.header, a.text)
 	}
 	if a := p.do(http.MethodGet, "/v1/namespaces", ""); a.status != 200 || a.text != `{"namespaces":[]}` {
-		t.Errorf("a read: %d %s", a.status, a.text)
+		t.Errorf("list namespaces returned %d %s, want 200 and an empty list", a.status, a.text)
 	}
 	database.Start(t)
 	p.expectReady()
 	if a := p.createNamespace("a", newKey(t)); a.status != 200 {
-		t.Errorf("after the outage: %d %s", a.status, a.text)
+		t.Errorf("create after the outage returned %d %s, want 200", a.status, a.text)
 	}
 	if log := p.stderr.String(); strings.Contains(log, "password") {
 		t.Errorf("a DSN is in the log:\n%s", log)
@@ -252,19 +254,19 @@ func TestReadOnlyDatabase(t *testing.T) {
 	for _, header := range [][]string{nil, {"Idempotency-Key", newKey(t)}} {
 		a := p.do(http.MethodPost, "/v1/namespaces", `{"namespace":["a"]}`, header...)
 		if a.status != 503 || a.header.Get("Retry-After") == "" {
-			t.Errorf("header %v: %d %v %s", header, a.status, a.header, a.text)
+			t.Errorf("request with header %v returned %d %v %s, want 503 with Retry-After", header, a.status, a.header, a.text)
 		}
 	}
 	if a := p.do(http.MethodGet, "/readyz", ""); a.status != 503 {
-		t.Errorf("readyz: %d %s", a.status, a.text)
+		t.Errorf("GET /readyz returned %d %s, want 503", a.status, a.text)
 	}
 	if a := p.do(http.MethodGet, "/v1/namespaces", ""); a.status != 200 {
-		t.Errorf("a read: %d %s", a.status, a.text)
+		t.Errorf("list namespaces returned %d %s, want 200", a.status, a.text)
 	}
 	setReadOnly("off")
 	p.expectReady() // it must not use an old connection
 	if a := p.createNamespace("a", newKey(t)); a.status != 200 {
-		t.Errorf("after the failover: %d %s", a.status, a.text)
+		t.Errorf("create after the failover returned %d %s, want 200", a.status, a.text)
 	}
 }
 
@@ -297,7 +299,7 @@ func TestReadyWithSaturatedPool(t *testing.T) {
 		writers.Go(func() {
 			// If the probe waited for the pool, the first requests would end with a statement timeout.
 			if a := p.do(http.MethodPost, "/v1/namespaces", fmt.Sprintf(`{"namespace":["n%d"]}`, i)); a.status != 200 {
-				t.Errorf("a waiting request: %d %s", a.status, a.text)
+				t.Errorf("queued create returned %d %s, want 200", a.status, a.text)
 			}
 		})
 	}

@@ -22,7 +22,7 @@ func (p *process) expectStopping() {
 	})
 	p.client.CloseIdleConnections()
 	if a := p.createNamespace("late", ""); a.status != 200 {
-		p.t.Errorf("a request during the stop: %d %s", a.status, a.text)
+		p.t.Errorf("create during shutdown returned %d %s, want 200", a.status, a.text)
 	}
 }
 
@@ -35,7 +35,7 @@ func TestStopIsReportedDuringRequests(t *testing.T) {
 	p.cancel()
 	p.expectStopping()
 	if status, code := finish().StatusCode, p.wait(); status != 200 || code != exitOK {
-		t.Errorf("status %d, exit code %d", status, code)
+		t.Errorf("the in-flight request returned %d and the server exited with %d, want 200 and 0", status, code)
 	}
 }
 
@@ -45,7 +45,7 @@ func TestIdleServerWaitsForLoadBalancer(t *testing.T) {
 	manual, delayEnd := generousTiming(), make(chan time.Time)
 	manual.StartShutdownDelay = func(delay time.Duration) <-chan time.Time {
 		if delay != settings.DefaultShutdownDelay {
-			t.Errorf("the delay is %v", delay)
+			t.Errorf("shutdown delay = %v, want %v", delay, settings.DefaultShutdownDelay)
 		}
 		return delayEnd
 	}
@@ -59,6 +59,6 @@ func TestIdleServerWaitsForLoadBalancer(t *testing.T) {
 	p.expectStopping()
 	endDelay()
 	if code := p.wait(); code != exitOK {
-		t.Errorf("exit code %d", code)
+		t.Errorf("exit code %d, want 0", code)
 	}
 }

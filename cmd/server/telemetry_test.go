@@ -49,7 +49,7 @@ func TestMetrics(t *testing.T) {
 		t.Error("a metric contains a key")
 	}
 	if !strings.Contains(text, "\ngo_goroutines ") {
-		t.Error("no metrics of the process")
+		t.Error("the Go runtime metrics are missing")
 	}
 }
 
@@ -87,7 +87,7 @@ func TestInFlightMetrics(t *testing.T) {
 	text := p.do(http.MethodGet, "/metrics", "").text
 	for _, series := range []string{`onceberg_http_requests_in_flight{operation="createNamespace"} 1`, "onceberg_idempotency_in_flight 1", "onceberg_idempotency_waiting 0"} {
 		if !strings.Contains(text, "\n"+series+"\n") {
-			t.Errorf("during a request, no %s:\n%s", series, ownMetrics(text))
+			t.Errorf("series %s is missing during a request:\n%s", series, ownMetrics(text))
 		}
 	}
 	finish()
@@ -125,7 +125,7 @@ func TestTraces(t *testing.T) {
 			"Traceparent", "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01")
 	}
 	if code := p.stop(); code != exitOK {
-		t.Fatalf("exit code %d\n%s", code, p.stderr)
+		t.Fatalf("exit code %d, want 0\n%s", code, p.stderr)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -149,7 +149,7 @@ func TestUnreachableCollector(t *testing.T) {
 		silent := testkit.Listen(t)
 		p := start(t, "--idempotency.enabled", "--tracing.otlp-endpoint", "http://"+silent.Addr().String(), "--shutdown-timeout", timeout)
 		if a := p.createNamespace("a", newKey(t)); a.status != 200 {
-			t.Errorf("%d %s", a.status, a.text)
+			t.Errorf("create namespace returned %d %s, want 200", a.status, a.text)
 		}
 		p.stop()
 	}

@@ -42,10 +42,11 @@ func TestExpiredToken(t *testing.T) {
 	} {
 		a := p.do(http.MethodPost, "/v1/namespaces", `{"namespace":["a"]}`, "Idempotency-Key", key, "Authorization", "Bearer "+c.token)
 		if a.status != c.status || a.header.Get("Idempotency-Replayed") != c.replayed || strings.Contains(a.text, c.token) {
-			t.Errorf("request %d: %d %v %s", i, a.status, a.header, a.text)
+			t.Errorf("request %d returned %d %v %s, want %d with Idempotency-Replayed %q and without the token",
+				i, a.status, a.header, a.text, c.status, c.replayed)
 		}
 		if c.status == 401 && a.errorType() != "NotAuthorizedException" {
-			t.Errorf("request %d: %s", i, a.text)
+			t.Errorf("request %d returned %s, want NotAuthorizedException", i, a.text)
 		}
 	}
 	if log := p.stderr.String(); strings.Contains(log, "eyJ") {
@@ -63,10 +64,10 @@ func TestIssuerUnavailable(t *testing.T) {
 	token := issuer.Token(map[string]any{"iss": issuer.URL, "aud": "onceberg", "sub": "ann", "exp": time.Now().Add(time.Hour).Unix()})
 	a := p.do(http.MethodGet, "/v1/namespaces", "", "Authorization", "Bearer "+token)
 	if a.status != 503 || a.header.Get("Retry-After") == "" || a.errorType() != "ServiceUnavailableException" {
-		t.Errorf("%d %v %s", a.status, a.header, a.text)
+		t.Errorf("request returned %d %v %s, want 503 ServiceUnavailableException with Retry-After", a.status, a.header, a.text)
 	}
 	if log := p.stderr.String(); !strings.Contains(log, "auth.oidc.issuer") || strings.Contains(log, token) {
-		t.Errorf("the log has no reason, or it contains the token:\n%s", log)
+		t.Errorf("want a log that names auth.oidc.issuer and omits the token, got:\n%s", log)
 	}
 }
 
@@ -95,7 +96,7 @@ func (p *process) requestToken(form string) httpResponse {
 	}
 	a := httpResponse{status: response.StatusCode, header: response.Header, text: string(text)}
 	if err := json.Unmarshal(text, &a.body); err != nil {
-		p.t.Fatalf("%s: %v", text, err)
+		p.t.Fatalf("decode token response %s: %v", text, err)
 	}
 	return a
 }
@@ -111,27 +112,27 @@ func TestTokenEndpoint(t *testing.T) {
 	}
 	getToken := func(secret string) httpResponse { return p.requestToken(form(secret)) }
 	if a := getToken("wrong"); a.status != 401 || a.body["error"] != "invalid_client" || len(a.body) != 2 {
-		t.Errorf("%d %s", a.status, a.text)
+		t.Errorf("token request with a wrong secret returned %d %s, want 401 invalid_client", a.status, a.text)
 	}
 	a := getToken("s3cr3t")
 	token, _ := a.body["access_token"].(string)
 	if a.status != 200 || token == "" || a.body["token_type"] != "bearer" || a.body["expires_in"] != 3600.0 || a.body["scope"] != "catalog" {
-		t.Fatalf("%d %s", a.status, a.text)
+		t.Fatalf("token request returned %d %s, want 200 with a one-hour bearer token for scope catalog", a.status, a.text)
 	}
 	if a := p.do(http.MethodGet, "/v1/config", ""); a.status != 401 {
-		t.Errorf("without a token: %d %s", a.status, a.text)
+		t.Errorf("GET /v1/config without a token returned %d %s, want 401", a.status, a.text)
 	}
 	config := p.do(http.MethodGet, "/v1/config", "", "Authorization", "Bearer "+token)
 	endpoints, _ := config.body["endpoints"].([]any)
 	defaults, _ := config.body["defaults"].(map[string]any)
 	if config.status != 200 || !slices.Contains(endpoints, any(tokenEndpoint)) || defaults["token-exchange-enabled"] != "false" {
-		t.Errorf("%d %s", config.status, config.text)
+		t.Errorf("GET /v1/config returned %d %s, want 200 with the token endpoint and token exchange disabled", config.status, config.text)
 	}
 	key := newKey(t)
 	for _, replayed := range []string{"", "true"} {
 		a := p.do(http.MethodPost, "/v1/namespaces", `{"namespace":["a"]}`, "Authorization", "Bearer "+token, "Idempotency-Key", key)
 		if a.status != 200 || a.header.Get("Idempotency-Replayed") != replayed {
-			t.Errorf("%d %v %s", a.status, a.header, a.text)
+			t.Errorf("request returned %d %v %s, want 200 with Idempotency-Replayed %q", a.status, a.header, a.text, replayed)
 		}
 		token, _ = getToken("s3cr3t").body["access_token"].(string)
 	}
@@ -149,7 +150,7 @@ func TestNoTokenEndpoint(t *testing.T) {
 		p := start(t, args...)
 		a := p.requestToken("grant_type=client_credentials&client_id=a&client_secret=b")
 		if a.status != 501 || !strings.Contains(a.text, "oauth2-server-uri") || slices.Contains(p.endpoints(), any(tokenEndpoint)) {
-			t.Errorf("%d %s", a.status, a.text)
+			t.Errorf("token request returned %d %s, want 501 naming oauth2-server-uri, and the endpoint not advertised", a.status, a.text)
 		}
 	}
 }
@@ -159,10 +160,10 @@ func TestCertificate(t *testing.T) {
 	cert, key := selfSigned(t)
 	p := start(t, "--tls.cert", cert, "--tls.key", key)
 	if !strings.HasPrefix(p.url, "https://127.0.0.1:") {
-		t.Fatalf("listening on %s", p.url)
+		t.Fatalf("listening on %s, want an https URL on 127.0.0.1", p.url)
 	}
 	if a := p.do(http.MethodGet, "/v1/config", ""); a.status != 200 {
-		t.Errorf("%d %s", a.status, a.text)
+		t.Errorf("GET /v1/config returned %d %s, want 200", a.status, a.text)
 	}
 	certificate := func() *x509.Certificate {
 		t.Helper()

@@ -62,12 +62,13 @@ func TestLostAttemptSparesNewTable(t *testing.T) {
 		_, err := db.Exec(`UPDATE iceberg_idempotency_key_meta SET lease_expires_at = 0, http_status = NULL,
 			response_headers = NULL, response_encoding = NULL, response_summary = NULL, finalized_at = NULL`)
 		if err != nil || first.status >= 300 {
-			t.Fatal(err, first.text)
+			t.Fatalf("setup: got error %v and first response %s, want success", err, first.text)
 		}
 		before := recreate()
 		retry := p.do(r[0], r[1], r[2], "Idempotency-Key", key)
 		if !retry.isServerError("CommitStateUnknownException", "was lost") || p.do(http.MethodGet, table, "").text != before {
-			t.Errorf("%s %s: the retry got %d %s, or has changed the new table", r[0], r[1], retry.status, retry.text)
+			t.Errorf("%s %s: retry returned %d %s, want CommitStateUnknownException and the new table unchanged",
+				r[0], r[1], retry.status, retry.text)
 		}
 	}
 }

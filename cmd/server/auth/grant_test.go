@@ -36,7 +36,7 @@ func (sv testServer) postForm(form url.Values, headers ...string) (*httptest.Res
 	e.ServeHTTP(w, r)
 	var body map[string]any
 	if err := json.Unmarshal(w.Body.Bytes(), &body); err != nil {
-		sv.t.Fatalf("%s: %v", w.Body, err)
+		sv.t.Fatalf("decode token response %s: %v", w.Body, err)
 	}
 	return w, body
 }
@@ -98,13 +98,14 @@ func TestGrant(t *testing.T) {
 		token, _ := body["access_token"].(string)
 		if w.Code != 200 || body["token_type"] != "bearer" || body["expires_in"] != lifetime.Seconds() ||
 			body["issued_token_type"] != "urn:ietf:params:oauth:token-type:access_token" || w.Header().Get("Cache-Control") != "no-store" {
-			t.Errorf("%s: %d %v %v", name, w.Code, w.Header(), body)
+			t.Errorf("%s: token request returned %d %v %v, want 200 with an uncacheable bearer token and its lifetime",
+				name, w.Code, w.Header(), body)
 		}
 		if scope, sent := body["scope"]; sent != (test.form.Get("scope") != "") || sent && scope != test.form.Get("scope") {
-			t.Errorf("%s: the scope is %v", name, scope)
+			t.Errorf("%s: scope = %v, want %q", name, scope, test.form.Get("scope"))
 		}
 		if status, principal, _ := sv.request(token); status != 200 || principal != test.principal {
-			t.Errorf("%s: %d %s", name, status, principal)
+			t.Errorf("%s: request with the issued token returned %d %s, want 200 %s", name, status, principal, test.principal)
 		}
 	}
 }
@@ -148,14 +149,14 @@ func TestGrantRefused(t *testing.T) {
 		w, body := sv.postForm(test.form, test.headers...)
 		description, _ := body["error_description"].(string)
 		if w.Code != test.status || body["error"] != test.code || description == "" || len(body) != 2 {
-			t.Errorf("%s: %d %v", name, w.Code, body)
+			t.Errorf("%s: token request returned %d %v, want %d with error %q and a description", name, w.Code, body, test.status, test.code)
 		}
 		if strings.Contains(w.Body.String(), "s3cr3t") {
 			t.Errorf("%s: the response contains the secret: %s", name, w.Body)
 		}
 		asked := len(test.headers) > 0 && strings.HasPrefix(test.headers[1], "Basic") && test.headers[1] != "Basic !"
 		if got := w.Header().Get("WWW-Authenticate"); (got != "") != (asked && w.Code == 401) {
-			t.Errorf("%s: WWW-Authenticate is %q", name, got)
+			t.Errorf("%s: WWW-Authenticate = %q, want it only on a 401 after Basic authentication", name, got)
 		}
 	}
 }
@@ -180,22 +181,23 @@ func TestRenewalByExchange(t *testing.T) {
 	for _, pass := range []time.Duration{lifetime / 2, lifetime} {
 		c.advance(pass)
 		if status, _ := renew(first, "Authorization", "Bearer "+first); status != 400 {
-			t.Errorf("the token alone: %d", status)
+			t.Errorf("exchange without the client secret returned %d, want 400", status)
 		}
 		status, fresh := renew(first, "Authorization", basicHeader("etl", "s3cr3t"))
 		if code, principal, _ := sv.request(fresh); status != 200 || code != 200 || principal != "ann" {
-			t.Errorf("with the secret: %d, and then %d %s", status, code, principal)
+			t.Errorf("exchange with the client secret returned %d, and using the new token returned %d %s, want 200 and 200 ann",
+				status, code, principal)
 		}
 		for what, token := range map[string]string{
 			"another principal": bobs, "another principal's static token": "static-token-of-bob", "another principal and key": otherServers, "not a token": "x",
 		} {
 			if status, _ := renew(token, "Authorization", basicHeader("etl", "s3cr3t")); status != 400 {
-				t.Errorf("%s: %d", what, status)
+				t.Errorf("%s: exchange returned %d, want 400", what, status)
 			}
 		}
 	}
 	if status, _ := renew("static-token-of-ann", "Authorization", basicHeader("etl", "s3cr3t")); status != 200 {
-		t.Errorf("a static token of the same principal: %d", status)
+		t.Errorf("exchange of the same principal's static token returned %d, want 200", status)
 	}
 }
 
@@ -204,7 +206,7 @@ func (sv testServer) requestToken(form url.Values) string {
 	w, body := sv.postForm(form)
 	token, ok := body["access_token"].(string)
 	if !ok {
-		sv.t.Fatalf("%d %s", w.Code, w.Body)
+		sv.t.Fatalf("token request returned %d %s, want an access token", w.Code, w.Body)
 	}
 	return token
 }
@@ -222,7 +224,7 @@ func TestIssuedTokens(t *testing.T) {
 	want := func(server testServer, token string, status int, text string) {
 		t.Helper()
 		if got, principal, _ := server.request(token); got != status || principal != text {
-			t.Errorf("%d %s, want %d %s", got, principal, status, text)
+			t.Errorf("request returned %d %s, want %d %s", got, principal, status, text)
 		}
 	}
 	const notValid, expired = "The bearer token is not valid", "The bearer token has expired"
@@ -292,7 +294,7 @@ func TestInvalidIssuedTokens(t *testing.T) {
 		return claims
 	}
 	if status, text, _ := sv.request(sign(jose.HS256, "onceberg+jwt", key, good)); status != 200 {
-		t.Fatalf("%d %s", status, text)
+		t.Fatalf("request with a valid token returned %d %s, want 200", status, text)
 	}
 	parts := strings.Split(sign(jose.HS256, "onceberg+jwt", key, good), ".")
 	none := base64.RawURLEncoding.EncodeToString([]byte(`{"alg":"none","typ":"onceberg+jwt"}`))
@@ -309,11 +311,11 @@ func TestInvalidIssuedTokens(t *testing.T) {
 		"not a token":       "abc",
 	} {
 		if status, text, _ := sv.request(token); status != 401 || text != "The bearer token is not valid" {
-			t.Errorf("%s: %d %s", name, status, text)
+			t.Errorf("%s: request returned %d %s, want 401 for an invalid token", name, status, text)
 		}
 	}
 	if status, text, _ := sv.request(sign(jose.HS256, "onceberg+jwt", key, with("exp", nil))); status != 401 {
-		t.Errorf("a token without expiry: %d %s", status, text)
+		t.Errorf("request with a token that never expires returned %d %s, want 401", status, text)
 	}
 }
 
@@ -327,7 +329,7 @@ func TestRenewalWithNewSigningKey(t *testing.T) {
 	form := exchangeForm(before.requestToken(credentialsForm("etl", "s3cr3t")), accessToken)
 	for secret, want := range map[string]int{"s3cr3t": 200, "wrong": 401} {
 		if w, body := after.postForm(form, "Authorization", basicHeader("etl", secret)); w.Code != want {
-			t.Errorf("%s: %d %v", secret, w.Code, body)
+			t.Errorf("exchange with secret %s returned %d %v, want %d", secret, w.Code, body, want)
 		}
 	}
 }

@@ -73,7 +73,7 @@ func TestGroupsAndAudiences(t *testing.T) {
 		}
 		s.GroupsClaim = test.claim
 		if got := open(t, s, c.now).allows(i.Token(all), "t"); got != test.want {
-			t.Errorf("claim %q in %s: allowed is %v", test.claim, test.token, got)
+			t.Errorf("claim %q in %s: allowed = %v, want %v", test.claim, test.token, got, test.want)
 		}
 	}
 }
@@ -82,7 +82,7 @@ func TestInvalidGroupRules(t *testing.T) {
 	t.Parallel()
 	for _, subject := range []string{"group: a, principal: b", `group: "*"`, "group: [a]", "group: "} {
 		if _, err := auth.ParseRules([]byte("rules: [{actions: [read], namespace: a, " + subject + "}]")); err == nil || !strings.Contains(err.Error(), "group") {
-			t.Errorf("%s: %v", subject, err)
+			t.Errorf("ParseRules with %s = %v, want an error about the group", subject, err)
 		}
 	}
 }
@@ -92,7 +92,7 @@ func TestRulesKeepTheirText(t *testing.T) {
 	for text := range strings.FieldsSeq("007 012345678901 1e3 1.10 0x1F True 2026-01-02") {
 		rules := parseRules(t, strings.ReplaceAll("rules: [{principal: X, actions: [read], namespace: [X], name: X}]", "X", text))
 		if !rules.Allows(text, catalog.Access{Action: catalog.ActionRead, Kind: "table", Namespace: []string{text}, Name: text}) {
-			t.Errorf("%s has changed", text)
+			t.Errorf("the rule for %s does not match that exact text", text)
 		}
 	}
 }

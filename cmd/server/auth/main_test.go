@@ -99,7 +99,7 @@ func (sv testServer) request(token string) (status int, text string, header http
 	if w.Code != http.StatusOK {
 		var body struct{ Error struct{ Message string } }
 		if err := json.Unmarshal(w.Body.Bytes(), &body); err != nil {
-			sv.t.Errorf("%s: %v", text, err)
+			sv.t.Errorf("decode response %s: %v", text, err)
 		}
 		text = body.Error.Message
 	}

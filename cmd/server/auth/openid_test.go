@@ -75,10 +75,10 @@ func TestOpenIDClaims(t *testing.T) {
 			t.Parallel()
 			status, text, header := sv.request(i.Token(claims(i, c, test.changed)))
 			if status != test.status || text != test.text {
-				t.Errorf("%d %s", status, text)
+				t.Errorf("request returned %d %s, want %d %s", status, text, test.status, test.text)
 			}
 			if status == 401 && header.Get("WWW-Authenticate") != `Bearer error="invalid_token"` {
-				t.Errorf("%v", header)
+				t.Errorf("401 response has headers %v, want a WWW-Authenticate header with invalid_token", header)
 			}
 		})
 	}
@@ -91,10 +91,10 @@ func TestOpenIDRefusalsAreLogged(t *testing.T) {
 	i, c := authtest.NewIssuer(t), newClock()
 	for reason, token := range map[string]string{
 		`expected audience \"onceberg\", got [\"another\"]`: i.Token(claims(i, c, map[string]any{"aud": "another"})),
-		"issued by a different provider":                   i.Token(claims(i, c, map[string]any{"iss": "https://elsewhere.example.com"})),
-		"expired":                                          i.Token(claims(i, c, map[string]any{"exp": 1})),
-		"the sub claim contains no principal":              i.Token(claims(i, c, map[string]any{"sub": nil})),
-		"malformed":                                        "abc",
+		"issued by a different provider":                    i.Token(claims(i, c, map[string]any{"iss": "https://elsewhere.example.com"})),
+		"expired":                                           i.Token(claims(i, c, map[string]any{"exp": 1})),
+		"the sub claim contains no principal":               i.Token(claims(i, c, map[string]any{"sub": nil})),
+		"malformed":                                         "abc",
 	} {
 		var log strings.Builder
 		a, err := auth.Open(openIDSettings(i.URL), c.now, slog.New(slog.NewTextHandler(&log, nil)))
@@ -102,10 +102,10 @@ func TestOpenIDRefusalsAreLogged(t *testing.T) {
 			t.Fatal(err)
 		}
 		if status, text, _ := newTestServer(t, a).request(token); status != 401 {
-			t.Errorf("%s: %d %s", reason, status, text)
+			t.Errorf("%s: request returned %d %s, want 401", reason, status, text)
 		}
 		if text := log.String(); !strings.Contains(text, "level=INFO") || !strings.Contains(text, reason) || strings.Contains(text, token) {
-			t.Errorf("the log has no %q, or it has the token: %s", reason, text)
+			t.Errorf("want an INFO line with %q and without the token; log: %s", reason, text)
 		}
 	}
 }
@@ -117,10 +117,10 @@ func TestOpenIDPrincipal(t *testing.T) {
 	s.OIDC.PrincipalClaim = "client"
 	sv := open(t, s, c.now)
 	if status, text, _ := sv.request(i.Token(claims(i, c, map[string]any{"client": "etl"}))); status != 200 || text != "etl" {
-		t.Errorf("%d %s", status, text)
+		t.Errorf("request with the principal claim returned %d %s, want 200 etl", status, text)
 	}
 	if status, text, _ := sv.request(i.Token(claims(i, c, nil))); status != 401 {
-		t.Errorf("%d %s", status, text)
+		t.Errorf("request without the principal claim returned %d %s, want 401", status, text)
 	}
 }
 
@@ -169,11 +169,11 @@ func TestOpenIDForgeries(t *testing.T) {
 	} {
 		status, text, _ := sv.request(token)
 		if status != 401 || text != "The bearer token is not valid" {
-			t.Errorf("%s: %d %s", name, status, text)
+			t.Errorf("%s: request returned %d %s, want 401 for an invalid token", name, status, text)
 		}
 	}
 	if status, text, _ := sv.request(strings.Join(parts, ".")); status != 200 || text != "ann" {
-		t.Errorf("%d %s", status, text)
+		t.Errorf("request with the genuine token returned %d %s, want 200 ann", status, text)
 	}
 }
 
@@ -195,33 +195,33 @@ func testRotation(t *testing.T, i *authtest.Issuer) {
 	old := i.Token(claims(i, c, nil))
 	for range 3 {
 		if status, text, _ := sv.request(old); status != 200 {
-			t.Fatalf("%d %s", status, text)
+			t.Fatalf("request before the rotation returned %d %s, want 200", status, text)
 		}
 	}
 	if described, keys := i.Requests("/.well-known/openid-configuration"), i.Requests("/keys"); described != 1 || keys != 1 {
-		t.Errorf("%d and %d requests", described, keys)
+		t.Errorf("the issuer got %d discovery requests and %d key requests, want 1 each", described, keys)
 	}
 	i.RotateKey(false)
 	fresh := i.Token(claims(i, c, nil))
 	letSecondPass()
 	for _, token := range []string{fresh, old} {
 		if status, text, _ := sv.request(token); status != 200 {
-			t.Errorf("%d %s", status, text)
+			t.Errorf("request while both keys are published returned %d %s, want 200", status, text)
 		}
 	}
 	i.RotateKey(true)
 	letSecondPass()
 	if status, text, _ := sv.request(i.Token(claims(i, c, nil))); status != 200 {
-		t.Errorf("%d %s", status, text)
+		t.Errorf("request with the current key returned %d %s, want 200", status, text)
 	}
 	before := i.Requests("/keys")
 	for range 5 {
 		if status, text, _ := sv.request(old); status != 401 {
-			t.Errorf("a removed key: %d %s", status, text)
+			t.Errorf("request with a removed key returned %d %s, want 401", status, text)
 		}
 	}
 	if asked := i.Requests("/keys"); asked != before {
-		t.Errorf("%d requests for the keys within a second", asked-before)
+		t.Errorf("the issuer got %d more key requests within a second, want 0", asked-before)
 	}
 }
 
@@ -235,25 +235,25 @@ func TestOpenIDOutage(t *testing.T) {
 	for range 3 {
 		status, text, header := sv.request(token)
 		if status != 503 || header.Get("Retry-After") != "2" || strings.Contains(text, i.URL) {
-			t.Errorf("%d %s %v", status, text, header)
+			t.Errorf("request during the outage returned %d %s %v, want 503 with Retry-After: 2 and without the issuer's URL", status, text, header)
 		}
 	}
 	if asked := i.Requests("/.well-known/openid-configuration"); asked != 1 {
-		t.Errorf("%d requests", asked)
+		t.Errorf("the issuer got %d discovery requests, want 1", asked)
 	}
 	i.SetDown(false)
 	c.advance(2 * time.Second)
 	if status, text, _ := sv.request(token); status != 200 {
-		t.Fatalf("after the outage: %d %s", status, text)
+		t.Fatalf("request after the outage returned %d %s, want 200", status, text)
 	}
 	i.SetDown(true)
 	c.advance(time.Minute)
 	if status, text, _ := sv.request(token); status != 200 {
-		t.Errorf("with known keys: %d %s", status, text)
+		t.Errorf("request with a cached key returned %d %s, want 200", status, text)
 	}
 	i.RotateKey(false)
 	if status, text, header := sv.request(i.Token(claims(i, c, nil))); status != 503 || header.Get("Retry-After") == "" {
-		t.Errorf("with an unknown key: %d %s %v", status, text, header)
+		t.Errorf("request with an unknown key returned %d %s %v, want 503 with Retry-After", status, text, header)
 	}
 }
 
@@ -265,7 +265,7 @@ func TestOpenIDKeysURL(t *testing.T) {
 	sv := open(t, s, c.now)
 	token := i.Token(claims(i, c, map[string]any{"iss": s.OIDC.Issuer}))
 	if status, text, _ := sv.request(token); status != 200 || i.Requests("/.well-known/openid-configuration") != 0 {
-		t.Errorf("%d %s", status, text)
+		t.Errorf("request returned %d %s, want 200 without a discovery request", status, text)
 	}
 }
 
@@ -290,7 +290,7 @@ func TestOpenIDInvalidConfiguration(t *testing.T) {
 			sv := open(t, openIDSettings(server.URL), c.now)
 			defer sv.Close()
 			if status, text, _ := sv.request(i.Token(claims(i, c, map[string]any{"iss": server.URL}))); status != 503 {
-				t.Errorf("%d %s", status, text)
+				t.Errorf("request returned %d %s, want 503", status, text)
 			}
 		})
 	}
@@ -313,7 +313,7 @@ func TestOpenIDRemovedKey(t *testing.T) {
 		sv := open(t, openIDSettings(i.URL), c.now)
 		token := i.Token(claims(i, c, nil))
 		if status, text, _ := sv.request(token); status != 200 {
-			t.Fatalf("%d %s", status, text)
+			t.Fatalf("initial request returned %d %s, want 200", status, text)
 		}
 		i.RotateKey(true)
 		i.SetDown(test.down)
@@ -323,7 +323,7 @@ func TestOpenIDRemovedKey(t *testing.T) {
 		}
 		for range 2 {
 			if status, text, _ := sv.request(token); status != test.status {
-				t.Errorf("%s: %d %s", name, status, text)
+				t.Errorf("%s: request returned %d %s, want %d", name, status, text, test.status)
 			}
 		}
 	}
@@ -361,6 +361,6 @@ func TestOpenIDStalledIssuer(t *testing.T) {
 	during := status()
 	resume()
 	if got := [...]int{before, during, <-waiting, status()}; got != [...]int{200, 200, 401, 401} {
-		t.Errorf("the statuses are %v", got)
+		t.Errorf("statuses = %v, want [200 200 401 401]", got)
 	}
 }

@@ -55,7 +55,7 @@ func (sv testServer) expectSoon(after, token, table string, want bool) {
 	time.Sleep(2 * time.Second) //nolint:forbidigo // the clock is fake
 	synctest.Wait()
 	if sv.allows(token, table) != want {
-		sv.t.Fatalf("after %s: the right of %s on %s is not %v", after, token, table, want)
+		sv.t.Fatalf("after %s: access of %s to %s did not become %v", after, token, table, want)
 	}
 }
 

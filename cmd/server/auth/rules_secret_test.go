@@ -11,6 +11,6 @@ import (
 func TestRulesErrorQuotesNoValue(t *testing.T) {
 	t.Parallel()
 	if _, err := auth.ParseRules([]byte("s3cr3t")); err == nil || strings.Contains(err.Error(), "s3cr3t") {
-		t.Errorf("got %v", err)
+		t.Errorf("ParseRules = %v, want an error that does not quote the value", err)
 	}
 }

@@ -98,11 +98,11 @@ func TestPrincipals(t *testing.T) {
 			}
 		}
 		if want := strings.Join(allowed, ",") + ","; got != want {
-			t.Errorf("%q may %s", principal, got)
+			t.Errorf("actions allowed for %q = %s, want %s", principal, got, want)
 		}
 	}
 	if parseRules(t, "rules: []").Allows("ann", parseAccess("list -")) {
-		t.Error("no rules allow something")
+		t.Error("an empty rule list allows access")
 	}
 }
 
@@ -143,7 +143,7 @@ func TestInvalidRules(t *testing.T) {
 		"x: &r {principal: ann, actions: [read], namespace: a}\nrules:\n  - {<<: *r, name: \"*\"}":   "line 1: unknown key x",
 	} {
 		if _, err := auth.ParseRules([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%q: %v, want %q", text, err, want)
+			t.Errorf("ParseRules(%q) = %v, want an error containing %q", text, err, want)
 		}
 	}
 }
@@ -160,10 +160,10 @@ func FuzzRules(f *testing.F) {
 		}
 		if !strings.Contains(string(content), "unknown") && !strings.ContainsAny(string(content), `*\&!`) &&
 			rules.Allows("unknown", catalog.Access{Action: catalog.ActionRead, Namespace: []string{"a"}, Name: "t"}) {
-			t.Errorf("a unknown may read by %q", content)
+			t.Errorf("rules %q let an unknown principal read", content)
 		}
 		if rules.Allows("", catalog.Access{Action: "unheard of", Namespace: []string{"a"}}) && !strings.ContainsAny(string(content), `*\`) {
-			t.Errorf("everything is allowed by %q", content)
+			t.Errorf("rules %q allow an unknown action", content)
 		}
 	})
 }

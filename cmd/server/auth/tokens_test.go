@@ -23,12 +23,12 @@ func TestStaticTokens(t *testing.T) {
 	sv := open(t, settings.Auth{Type: settings.AuthTokens, TokensFile: file}, time.Now)
 	for token, want := range map[string]string{"one": "ann", " one": "ann", "two": "bob the second"} {
 		if status, text, _ := sv.request(token); status != 200 || text != want {
-			t.Errorf("%q: %d %s", token, status, text)
+			t.Errorf("request with token %q returned %d %s, want 200 %s", token, status, text, want)
 		}
 	}
 	for _, token := range []string{"", "three", "One", sha256Hex("one")} {
 		if status, text, header := sv.request(token); status != 401 || !strings.HasPrefix(header.Get("WWW-Authenticate"), "Bearer") {
-			t.Errorf("%q: %d %s", token, status, text)
+			t.Errorf("request with token %q returned %d %s, want 401 with a Bearer challenge", token, status, text)
 		}
 	}
 }
@@ -37,7 +37,7 @@ func TestWithoutAuthentication(t *testing.T) {
 	t.Parallel()
 	sv := open(t, settings.Auth{Type: settings.AuthNone}, time.Now)
 	if status, text, _ := sv.request("anything"); status != 200 || text != "" || sv.Authorizer() != nil || sv.HasTokenEndpoint() {
-		t.Errorf("%d %s", status, text)
+		t.Errorf("request returned %d %s, want 200 with no principal, authorizer or token endpoint", status, text)
 	}
 }
 
@@ -56,17 +56,17 @@ func TestReload(t *testing.T) {
 	}
 	const before, after = "200 401 true false <nil> <nil>", "401 200 false true <nil> <nil>"
 	if got := state(); got != before {
-		t.Fatal(got)
+		t.Fatalf("initial access = %v, want %v", got, before)
 	}
 	for _, bad := range []string{"one ann\n", sha256Hex("two")} {
 		overwrite(t, file, bad)
 		overwrite(t, rules, "rules:\n  - {principal: ann, ")
 		err := sv.Reload()
 		if err == nil || !strings.Contains(err.Error(), "auth.tokens-file: "+file) || !strings.Contains(err.Error(), "auth.rules-file: "+rules) {
-			t.Errorf("%q: %v", bad, err)
+			t.Errorf("Reload with %q = %v, want an error that names both files", bad, err)
 		}
 		if got := state(); got != before {
-			t.Error(got)
+			t.Errorf("access after a failed reload = %v, want %v", got, before)
 		}
 	}
 	if err := os.Remove(file); err != nil {
@@ -81,7 +81,7 @@ func TestReload(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := state(); got != after {
-		t.Error(got)
+		t.Errorf("access after the reload = %v, want %v", got, after)
 	}
 }
 
@@ -102,11 +102,11 @@ func TestEmptyFiles(t *testing.T) {
 	issued, _ := body["access_token"].(string)
 	for token, who := range map[string]string{"one": "ann", issued: "bob"} {
 		if status, text, _ := sv.request(token); status != 200 || text != who {
-			t.Errorf("%s before: %d %s", who, status, text)
+			t.Errorf("%s: request before the revocation returned %d %s, want 200 with that principal", who, status, text)
 		}
 	}
 	if log.String() != "" {
-		t.Errorf("a warning about files with credentials: %s", &log)
+		t.Errorf("unexpected log output for files that contain credentials: %s", &log)
 	}
 	overwrite(t, tokens, empty)
 	overwrite(t, clients, empty)
@@ -115,12 +115,12 @@ func TestEmptyFiles(t *testing.T) {
 	}
 	for _, token := range []string{"one", issued} {
 		if status, text, _ := sv.request(token); status != 401 {
-			t.Errorf("revoked token: %d %s", status, text)
+			t.Errorf("request with a revoked token returned %d %s, want 401", status, text)
 		}
 	}
 	for _, file := range []string{tokens, clients} {
 		if !strings.Contains(log.String(), "level=WARN") || !strings.Contains(log.String(), "file="+file) {
-			t.Errorf("the log does not name %s: %s", file, &log)
+			t.Errorf("want a warning that names %s; log: %s", file, &log)
 		}
 	}
 }
@@ -152,7 +152,7 @@ func TestInvalidFiles(t *testing.T) {
 			}
 			_, err := auth.Open(s, time.Now, nil)
 			if err == nil || !strings.Contains(err.Error(), c.want) || !strings.Contains(err.Error(), file) || strings.Contains(err.Error(), "s3cr3t") {
-				t.Errorf("%v", err)
+				t.Errorf("got error %v, want one with %q and the file name, and without the secret", err, c.want)
 			}
 		})
 	}
@@ -185,7 +185,7 @@ func FuzzFiles(f *testing.F) {
 			}
 			sv := open(t, s, time.Now)
 			if status, text, _ := sv.request("token-of-ann"); status == http.StatusOK && strings.TrimSpace(text) == "" {
-				t.Errorf("a token without principal is accepted: %q", content)
+				t.Errorf("a token without a principal was accepted: %q", content)
 			}
 		}
 	})
@@ -202,7 +202,7 @@ func TestTwoAuthorizationHeaders(t *testing.T) {
 	w := httptest.NewRecorder()
 	sv.handler.ServeHTTP(w, r)
 	if w.Code != http.StatusBadRequest || !strings.Contains(w.Body.String(), "Authorization") {
-		t.Errorf("%d %s", w.Code, w.Body)
+		t.Errorf("request with two Authorization headers returned %d %s, want 400 naming the header", w.Code, w.Body)
 	}
 }
 
@@ -221,7 +221,7 @@ func TestFilesOfEditors(t *testing.T) {
 	} {
 		sv := open(t, tokensFile(writeFile(t, content)), time.Now)
 		if status, got, _ := sv.request("one"); status != 200 || got != want {
-			t.Errorf("%q: %d %q", content, status, got)
+			t.Errorf("with file content %q, request returned %d %q, want 200 %q", content, status, got, want)
 		}
 	}
 }

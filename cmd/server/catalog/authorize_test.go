@@ -136,7 +136,7 @@ func TestAccesses(t *testing.T) {
 		}
 		all := &authorizer{}
 		if r := send(newAuthorizedHandler(t, config, all), "ann", c.method, c.path, c.body); r.status == 403 {
-			t.Errorf("%s: %d %s", c.operation, r.status, r.text)
+			t.Errorf("%s with full access returned %d %s, want anything but 403", c.operation, r.status, r.text)
 		}
 		got := all.accesses[max(0, len(all.accesses)-len(want)):] // the accesses for the path come first
 		if !slices.Equal(got, want) {
@@ -146,7 +146,7 @@ func TestAccesses(t *testing.T) {
 			allBut := &authorizer{allow: func(_ string, a catalog.Access) (bool, error) { return accessText(a) != denied, nil }}
 			r := send(newAuthorizedHandler(t, config, allBut), "ann", c.method, c.path, c.body)
 			if r.status != 403 || c.method != "HEAD" && !strings.Contains(r.text, "ForbiddenException") {
-				t.Errorf("%s without %q: %d %s", c.operation, denied, r.status, r.text)
+				t.Errorf("%s without %q returned %d %s, want 403 ForbiddenException", c.operation, denied, r.status, r.text)
 			}
 		}
 	}
@@ -161,7 +161,7 @@ func TestBodyIsReadAfterAuthorization(t *testing.T) {
 	t.Parallel()
 	nothing := &authorizer{allow: func(principal string, _ catalog.Access) (bool, error) {
 		if principal != "ann" {
-			t.Errorf("the principal is %q", principal)
+			t.Errorf("principal = %q, want ann", principal)
 		}
 		return false, nil
 	}}
@@ -175,7 +175,7 @@ func TestBodyIsReadAfterAuthorization(t *testing.T) {
 		tx := httptest.NewRecorder()
 		handler.ServeHTTP(tx, r)
 		if tx.Code != http.StatusForbidden {
-			t.Errorf("%s: %d %s", c.operation, tx.Code, tx.Body)
+			t.Errorf("%s returned %d %s, want 403", c.operation, tx.Code, tx.Body)
 		}
 	}
 }
@@ -203,7 +203,7 @@ func TestDocumentedActions(t *testing.T) {
 		slices.Sort(documented)
 		slices.Sort(operations[string(action)])
 		if !found || !cmp.Equal(documented, operations[string(action)]) {
-			t.Errorf("%s: %s", action, cmp.Diff(operations[string(action)], documented))
+			t.Errorf("operations documented for %s differ (-want +got):\n%s", action, cmp.Diff(operations[string(action)], documented))
 		}
 	}
 }
@@ -218,7 +218,7 @@ func TestAuthorizerError(t *testing.T) {
 	} {
 		failing := &authorizer{allow: func(string, catalog.Access) (bool, error) { return true, err }}
 		if r := send(newAuthorizedHandler(t, config, failing), "ann", "GET", testNamespace, ""); r.status != want || strings.Contains(r.text, "s3cr3t") {
-			t.Errorf("%v: %d %s", err, r.status, r.text)
+			t.Errorf("with authorizer error %v, GET returned %d %s, want %d without the secret", err, r.status, r.text, want)
 		}
 	}
 }
@@ -235,7 +235,7 @@ func TestBodyLimits(t *testing.T) {
 	} {
 		r := send(handler, "ann", "POST", "/v1/namespaces", body)
 		if refused := r.status == 400 && strings.Contains(r.text, want); refused != (want != "") {
-			t.Errorf("%s: %d %s", body, r.status, r.text)
+			t.Errorf("request with body %s returned %d %s, want rejection %q (empty for none)", body, r.status, r.text, want)
 		}
 	}
 }
@@ -275,7 +275,7 @@ func TestNamesCannotBeDisguised(t *testing.T) {
 			for _, name := range []string{"good", "bad"} {
 				send(handler, "owner", "POST", "/v1/namespaces", `{"namespace":["`+name+`"]}`)
 				if r := send(handler, "owner", "POST", "/v1/namespaces/"+name+"/tables", newTable("t")); r.status != 200 {
-					t.Fatal(r.text)
+					t.Fatalf("create table returned %s, want 200", r.text)
 				}
 			}
 			state := func() (all string) {
@@ -289,7 +289,7 @@ func TestNamesCannotBeDisguised(t *testing.T) {
 			before := state()
 			r := send(handler, "ann", "POST", c.path, c.body)
 			if after := state(); after != before || r.status >= 500 {
-				t.Errorf("%d %s: the state was\n%s and is\n%s", r.status, r.text, before, after)
+				t.Errorf("request returned %d %s, want no 5xx and no change; the state was\n%s and is now\n%s", r.status, r.text, before, after)
 			}
 		})
 	}
@@ -303,7 +303,7 @@ func TestNamesOfEachClient(t *testing.T) {
 	handler := newAuthorizedHandler(t, newConfig(t, catalog.Config{}, "sqlite"), z)
 	for _, name := range []string{"a b", "a+b"} {
 		if r := send(handler, "ann", "POST", "/v1/namespaces", `{"namespace":["top","`+name+`"]}`); r.status != 200 {
-			t.Fatal(r.text)
+			t.Fatalf("create namespace returned %s, want 200", r.text)
 		}
 	}
 	const java, python, others = "Apache Iceberg 1.11.0 (commit 0123456789)", "PyIceberg 0.11.0", ""
@@ -323,7 +323,7 @@ func TestNamesOfEachClient(t *testing.T) {
 		z.accesses = nil
 		dropped := send(handler, "ann", "DELETE", namespace+"/tables/"+c.sent, "", header...)
 		if created.status != 200 || dropped.status != 204 {
-			t.Errorf("%+v: created %d %s, dropped %d %s", c, created.status, created.text, dropped.status, dropped.text)
+			t.Errorf("%+v: create returned %d %s and drop %d %s, want 200 and 204", c, created.status, created.text, dropped.status, dropped.text)
 		}
 		if want := []string{fmt.Sprintf("drop table %q %q", []string{"top", c.want}, c.want)}; !slices.Equal(z.accesses, want) {
 			t.Errorf("%+v: the authorizer got %q; want %q", c, z.accesses, want)
@@ -355,13 +355,13 @@ func FuzzAccesses(f *testing.F) {
 			calls = 0
 			r := send(handler, "ann", "GET", target, "")
 			if name := strings.Join(append(slices.Clone(last.Namespace), last.Name), "."); r.status == 404 && (calls != 1 || !strings.HasSuffix(r.message(), ": "+name)) {
-				t.Errorf("%s: the authorizer got %+v; the response is %s", target, last, r.text)
+				t.Errorf("%s: the authorizer saw %+v, but the 404 names another object: %s", target, last, r.text)
 			}
 		}
 		calls = 0
 		r := send(handler, "ann", "POST", "/v1/namespaces", body)
 		if calls == 0 && r.status < 400 || r.status == 200 && toJSON(r.body["namespace"]) != toJSON(last.Namespace) {
-			t.Errorf("%s: the authorizer got %+v; the response is %d %s", body, last, r.status, r.text)
+			t.Errorf("%s: the authorizer saw %+v, which does not match the response %d %s", body, last, r.status, r.text)
 		}
 	})
 }
@@ -381,7 +381,7 @@ func FuzzNames(f *testing.F) {
 			for _, target := range []string{"/v1/namespaces/" + strings.NewReplacer("/", "%2F", "?", "%3F").Replace(segment), "/v1/namespaces?" + query} {
 				r := send(handler, "", "GET", target, "")
 				if !slices.Contains([]int{200, 400, 404}, r.status) || !json.Valid([]byte(r.text)) {
-					t.Errorf("%q: %d %s", target, r.status, r.text)
+					t.Errorf("request for %q returned %d %s, want 200, 400 or 404 with a JSON body", target, r.status, r.text)
 				}
 			}
 		}

@@ -37,7 +37,7 @@ func TestChangedLocalFile(t *testing.T) {
 		}
 		for _, r := range concurrently(8, func(int) response { return s.get(tablePath("t")) }) {
 			if s.mustBe(c.want, r); c.want.status == 200 && r.properties()["a"] != "repaired" {
-				t.Error(r.text)
+				t.Errorf("load returned %s, want the repaired property", r.text)
 			}
 		}
 	}
@@ -67,7 +67,7 @@ func TestLoadsShareRead(t *testing.T) {
 		close(resume)
 		for _, r := range append(others, <-first) {
 			if r.status != 200 {
-				t.Error(r.text)
+				t.Errorf("load returned %s, want 200", r.text)
 			}
 		}
 		if reads.Load() != 2 {

@@ -34,7 +34,7 @@ func (n node) post(path, body string, headers ...string) response {
 	n.t.Helper()
 	r := send(n, "", "POST", path, body, headers...)
 	if r.status >= 300 {
-		n.t.Errorf("%s: %d %s", path, r.status, r.message())
+		n.t.Errorf("POST %s returned %d %s, want success", path, r.status, r.message())
 	}
 	return r
 }
@@ -68,7 +68,7 @@ func TestNoConnectionDuringStorageCalls(t *testing.T) {
 						defer otherMu.Unlock()
 					}
 					if inUse := config.DB.Stats().InUse; inUse > 0 {
-						t.Errorf("%d connections are in use during the call for %s", inUse, name)
+						t.Errorf("%d connections are in use during the storage call for %s, want 0", inUse, name)
 					}
 					if commits {
 						otherCommits++
@@ -87,7 +87,7 @@ func TestNoConnectionDuringStorageCalls(t *testing.T) {
 					tableChange("a", setProperty("q", "2"))+","+tableChange("b", setProperty("r", "3"))+`]}`)
 				got := post(tablePath("b")+"/unregister", "").properties()
 				if first.properties()["rival"] != "1" || got["p"] != "1" || got["q"] != "2" || got["r"] != "3" || got["rival"] != "5" {
-					t.Errorf("a change is lost: %v, then %v", first.properties(), got)
+					t.Errorf("a change was lost: the properties were %v, then %v", first.properties(), got)
 				}
 			})
 		}
@@ -110,7 +110,7 @@ func TestRenameDuringChange(t *testing.T) {
 	n.post("/v1/namespaces/ns/register", registration("t", old.metadataLocation(), `"overwrite":true`))
 	for name, want := range map[string]string{"t": "old", "backup": "new"} {
 		if r := send(n, "", "GET", tablePath(name), ""); r.status != 200 || r.properties()["p"] != want {
-			t.Errorf("%s is not the %s version: status %d", name, want, r.status)
+			t.Errorf("load %s: want 200 with property p=%s, got status %d", name, want, r.status)
 		}
 	}
 }
@@ -138,7 +138,7 @@ func TestHotTable(t *testing.T) {
 		go func() { responses <- send(n, "", "POST", tablePath("hot"), setProperty("p", fmt.Sprint(i))) }()
 	}
 	if r := <-responses; r.status != 503 || r.header.Get("Retry-After") == "" {
-		t.Errorf("with a full queue: %d %s", r.status, r.message())
+		t.Errorf("commit with a full queue returned %d %s, want 503 with Retry-After", r.status, r.message())
 	}
 	n.post(tablePath("other"), setProperty("p", "1"), newKey()...)
 	close(resume)
@@ -146,11 +146,11 @@ func TestHotTable(t *testing.T) {
 		if r := <-responses; r.status == 200 {
 			files.Delete(r.metadataLocation())
 		} else if r.status != 503 {
-			t.Errorf("%d %s", r.status, r.message())
+			t.Errorf("queued commit returned %d %s, want 200 or 503", r.status, r.message())
 		}
 	}
 	for name := range files.Range {
-		t.Errorf("%s was written in vain", name)
+		t.Errorf("%s was written unnecessarily", name)
 	}
 }
 
@@ -208,7 +208,7 @@ func TestDatabaseTimeoutsGet503(t *testing.T) {
 							t.Fatal(err)
 						}
 						if r := send(n, "", "POST", path, body, key...); r.status != 503 || r.header.Get("Retry-After") == "" {
-							t.Errorf("%s: %s with %v: %d %s", setting, path, key, r.status, r.message())
+							t.Errorf("%s: POST %s with %v returned %d %s, want 503 with Retry-After", setting, path, key, r.status, r.message())
 						}
 					})
 				}
@@ -246,7 +246,7 @@ func TestRepeatedCommitWaitsForStandby(t *testing.T) {
 	}
 	testkit.Wait(t, "the wait for the standby", func() bool { return waitingSessions() > 0 || len(repeated) > 0 })
 	if len(repeated) > 0 {
-		t.Error("the repetition has a response without the standby")
+		t.Error("the repeated commit returned before the standby confirmed it")
 	}
 	c, _ := catalog.New(config)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -255,7 +255,7 @@ func TestRepeatedCommitWaitsForStandby(t *testing.T) {
 	testkit.Wait(t, "the second wait for the standby", func() bool { return waitingSessions() > 1 || len(awaited) > 0 })
 	cancel()
 	if err := <-awaited; !errors.Is(err, database.ErrUnknownOutcome) {
-		t.Errorf("AwaitDurable without the standby: %v", err)
+		t.Errorf("AwaitDurable without the standby = %v, want ErrUnknownOutcome", err)
 	}
 	standby.Start(t)
 	<-repeated

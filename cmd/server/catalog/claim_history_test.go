@@ -39,13 +39,13 @@ func TestParallelCreationsInSharedFolder(t *testing.T) {
 			requests.Go(func() {
 				got := send(nodes[i%2].handler, "owner", "POST", "/v1/namespaces/owner/tables", newTable(fmt.Sprint("t", i), shared), wantCredentials...)
 				if got.secret() != "write" {
-					t.Errorf("%d %s", got.status, got.text)
+					t.Errorf("create returned %d %s, want write credentials", got.status, got.text)
 				}
 			})
 		}
 		requests.Wait()
 		if writes.Load() != count {
-			t.Errorf("%d creations have written %d metadata files", count, writes.Load())
+			t.Errorf("%d creations wrote %d metadata files, want one each", count, writes.Load())
 		}
 	})
 }
@@ -80,12 +80,13 @@ func TestDeletionsInReusedFolder(t *testing.T) {
 		last := c.expect(200, "", test.who, table, setProperty("a", "2")).metadataLocation()
 		c.finishPurges()
 		if c.exists(first) == test.isDeleted {
-			t.Errorf("%+v: the commit is wrong about the first metadata file", test)
+			t.Errorf("%+v: the commit did not handle the first metadata file as isDeleted specifies", test)
 		}
 		c.drop(test.who, table+"?purgeRequested=true")
 		c.finishPurges()
 		if c.exists(last) == (test.isDeleted && !test.isMoved) || !c.exists(foreign) {
-			t.Errorf("%+v: the purge has kept its file: %v, and that of the other table: %v", test, c.exists(last), c.exists(foreign))
+			t.Errorf("%+v: after the purge, its own file exists = %v and the other table's = %v, want %v and true",
+				test, c.exists(last), c.exists(foreign), !test.isDeleted || test.isMoved)
 		}
 	}
 }
@@ -101,7 +102,7 @@ func TestPurgeKeepsClaimOfPredecessor(t *testing.T) {
 	c.drop("owner", "/owner/tables/t?purgeRequested=true")
 	c.finishPurges()
 	if c.exists(purged) {
-		t.Error("the purge has kept its own file")
+		t.Error("the purge did not delete its own file")
 	}
 	c.expect(403, "", "stranger", "/stranger/register", registration("t", kept))
 	c.expect(200, "", "owner", "/owner/register", registration("t", kept))
@@ -138,7 +139,7 @@ func TestFoldersStayReserved(t *testing.T) {
 			early.expectRejected("stranger", w+dir)
 		}
 		if r := c.expect(403, "", "admin", "/stranger/tables", newTable("t", inDir(w+"/purged"))); !strings.Contains(r.text, "until then") {
-			t.Error(r.text)
+			t.Errorf("403 body = %s, want it to say until when the directory is reserved", r.text)
 		}
 		c.expect(200, "write", "admin", "/owner/tables", newTable("staged", inDir(w+"/staged"), stageCreate))
 		c.expect(403, "", "admin", "/stranger/tables", newTable("t", inDir(w+"/staged")))
@@ -146,7 +147,7 @@ func TestFoldersStayReserved(t *testing.T) {
 		c.expect(403, "", "hr", "/hr/tables", newTable("t"))
 		c.expect(200, "", "late", "", `{"namespace":["late"]}`)
 		if location := c.expect(200, "write", "late", "/late/tables", newTable("t")).metadata()["location"].(string); strings.HasPrefix(location, w+"/late/") {
-			t.Errorf("the default location is %s", location)
+			t.Errorf("default table location = %s, want one outside the namespace's default directory", location)
 		}
 
 		c = c.after(62 * time.Minute)
@@ -186,7 +187,7 @@ func (c tenants) expectConstantCost(name string, round func(c tenants, i int)) {
 	}
 	early, last := costs[12], costs[len(costs)-1]
 	if c.t.Logf("%s: statements and rows: %v, then %v", name, early, last); last != early || last[1] == 0 {
-		c.t.Errorf("%s: the cost changes: %v", name, costs)
+		c.t.Errorf("%s: the cost is not constant: %v", name, costs)
 	}
 }
 
@@ -199,7 +200,7 @@ func TestCostOfHistory(t *testing.T) {
 			c.expect(200, "", "owner", "/owner/views/v", setLocation(fmt.Sprint(w, "/owner/v-", i)))
 		})
 		if n := c.countClaims("kind = 'view'"); n != 9 {
-			t.Errorf("the view has %d claims", n)
+			t.Errorf("the view has %d claims, want 9", n)
 		}
 
 		c.expect(200, "write", "owner", "/owner/tables", newTable("t", inDir(w+"/first")))

@@ -34,13 +34,13 @@ func TestClaimsAreAtomic(t *testing.T) {
 						winners.Add(1)
 					case 403:
 					default:
-						t.Errorf("%s: %d %s", r[0], got.status, got.text)
+						t.Errorf("create by %s returned %d %s, want 200 or 403", r[0], got.status, got.text)
 					}
 				})
 			}
 			requests.Wait()
 			if winners.Load() != 1 {
-				t.Errorf("round %d: %d requests got the folder", round, winners.Load())
+				t.Errorf("round %d: %d requests got the directory, want 1", round, winners.Load())
 			}
 		}
 	})
@@ -76,7 +76,7 @@ func TestFoldersOfEarlierReleases(t *testing.T) {
 			for range 2 {
 				c.check(c.catalog.RecordFolders(t.Context()))
 				if got := c.expect(200, "write", "owner", "/owner/tables/t", "").prefixes(w); got != "/data /first /second" {
-					t.Errorf("without %s: credentials for %s", forgotten, got)
+					t.Errorf("without %s: credentials cover %s, want /data /first /second", forgotten, got)
 				}
 			}
 			for _, dir := range []string{"/first/data", "/second/data", "/data", "/view/new", "/owner/new"} {
@@ -159,7 +159,7 @@ func TestClaimsEnd(t *testing.T) {
 	c = c.after(25 * time.Hour)
 	c.runUntil(func() bool { return c.countClaims("review_at > 0") == 0 })
 	if n := c.countClaims("state <> 'current'"); n != 2 {
-		t.Errorf("%d claims remain, not those on failed and daily", n)
+		t.Errorf("%d claims remain, want 2 (failed and daily)", n)
 	}
 	c.expectRejected("stranger", w+"/failed")
 	c.expectRejected("stranger", w+"/daily")
@@ -183,7 +183,7 @@ func TestTooManyFolders(t *testing.T) {
 	c.expect(200, "", "owner", table, setLocation(w+"/1"))
 	for argument, want := range map[string]string{w + "/1": "owner.t still uses", w + "/9": "no claim", "x": "no claim"} {
 		if _, err := c.catalog.ReleaseClaim(t.Context(), argument); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: %v", argument, err)
+			t.Errorf("ReleaseClaim(%q) = %v, want an error containing %q", argument, err, want)
 		}
 	}
 	_, id, _ := strings.Cut(c.expect(403, "", "stranger", "/stranger/tables", newTable("t", inDir(w+"/2"))).message(), "(claim ")
@@ -194,7 +194,7 @@ func TestTooManyFolders(t *testing.T) {
 	c.expect(200, "", "owner", table, setProperty("a", "b"))
 	c.expect(200, "", "owner", table, setLocation(w+"/5"))
 	if got := c.expect(200, "write", "owner", table, "").prefixes(w); got != "/1 /3 /4 /5" {
-		t.Errorf("credentials for %s", got)
+		t.Errorf("credentials cover %s, want /1 /3 /4 /5", got)
 	}
 }
 
@@ -224,7 +224,7 @@ func TestPurgeInFoldersOfOthers(t *testing.T) {
 		}
 		for _, dir := range []string{"/first", "/second", "/data", "/data/day=1"} {
 			if !purge("reader", w+dir) {
-				t.Errorf("a file in %s was deleted; dropped: %v", dir, isDropped)
+				t.Errorf("the purge deleted another table's file in %s (dropped: %v)", dir, isDropped)
 			}
 		}
 	}
@@ -233,7 +233,7 @@ func TestPurgeInFoldersOfOthers(t *testing.T) {
 	c.expect(200, "", "owner", "/owner/tables", newTable("purged", inDir(w+"/again")))
 	c.drop("owner", "/owner/tables/purged")
 	if purge("owner", "") || purge("owner", w+"/again") {
-		t.Error("the owner cannot purge its table")
+		t.Error("the owner's purge left its files behind")
 	}
 }
 
@@ -270,7 +270,7 @@ func TestFileOfFailedAttempt(t *testing.T) {
 	c.bucket.onCall.Store(&concurrentRequest)
 	c.expect(200, "", "owner", table, setLocation(dir)) // nothing deletes the file of its first run
 	if c.bucket.onCall.Load() != nil {
-		t.Error("the rival has not committed")
+		t.Error("the concurrent writer did not commit")
 	}
 }
 
@@ -300,7 +300,8 @@ func TestCredentialsPath(t *testing.T) {
 			loaded := send(handler, "", "GET", namespace, "")
 			send(handler, "", "POST", namespace+"/tables", newTable("t/+"))
 			if r := send(handler, "", "GET", path, ""); r.status != 200 || strings.Contains(path, "%1F") || toJSON(loaded.body["namespace"]) != toJSON(levels) {
-				t.Errorf("%q with %s: %s: %d %s", levels, separator, path, r.status, r.text)
+				t.Errorf("namespace %q with separator %s: GET %s returned %d %s, want 200 and the same namespace",
+					levels, separator, path, r.status, r.text)
 			}
 		}
 	}

@@ -51,7 +51,7 @@ func TestPurgeUnderFullLimit(t *testing.T) {
 	}
 	testkit.Wait(t, "the second read of the metadata file", func() bool { return reads.Load() > 1 })
 	if isDeleted() {
-		t.Error("the purge has run without room")
+		t.Error("the purge ran although the work limit was exhausted")
 	}
 	makeRoom()
 	testkit.Wait(t, "the purge", isDeleted)
@@ -71,7 +71,7 @@ func (c tenants) expectWithoutCredentials(status int, path, body string) respons
 	c.t.Helper()
 	r := send(c.handler, "owner", "POST", "/v1/namespaces"+path, body, newKey()...)
 	if r.status != status {
-		c.t.Fatalf("%s %s: got %d %s; want %d", path, body, r.status, r.text, status)
+		c.t.Fatalf("POST %s %s returned %d %s, want %d", path, body, r.status, r.text, status)
 	}
 	return r
 }
@@ -102,15 +102,15 @@ func TestNewFolderAfterPurge(t *testing.T) {
 				file := c.purge(dir+"/t", withProperty("write.metadata.path", dir+"-metadata"))
 				c.expectWithoutCredentials(200, "/owner/tables", newTable(name+"-beside", inDir(dir+"2")))
 				if !c.exists(file) {
-					t.Fatal("a table in another folder has waited for the purge")
+					t.Fatal("creating a table in another directory waited for the purge")
 				}
 				if c.expectWithoutCredentials(200, fill("/owner"+request[0]), fill(request[1])); c.exists(file) {
-					t.Errorf("%s: the purge has not ended", request)
+					t.Errorf("%s returned before the purge finished", request)
 				}
 			}
 		}
 		if n, err := c.config.DB.NewSelect().Table("iceberg_folders").Where("metadata_folder LIKE '%.json'").Count(t.Context()); n > 0 || err != nil {
-			t.Errorf("%d folders of purges remain: %v", n, err)
+			t.Errorf("%d directory rows of purges remain (error %v), want 0", n, err)
 		}
 	})
 }
@@ -150,7 +150,7 @@ func TestCreationDuringPurge(t *testing.T) {
 		}
 		close(p.resume)
 		if r := <-done; r.status != 200 || c.exists(file) {
-			t.Errorf("stops: %v: got %d %s, and the purged file exists: %v", stops, r.status, r.text, c.exists(file))
+			t.Errorf("stops=%v: create returned %d %s and the purged file exists = %v, want 200 and false", stops, r.status, r.text, c.exists(file))
 		}
 		stop()
 		running.Wait()
@@ -168,7 +168,7 @@ func TestCreationAfterFailedPurge(t *testing.T) {
 		c.bucket.fail(failure)
 		for _, node := range []tenants{c, c.after(16 * time.Minute)} {
 			if r := node.expectWithoutCredentials(503, "/owner/tables", table); r.header.Get("Retry-After") == "" || !strings.Contains(r.text, "purged") {
-				t.Errorf("%s: %v %s", name, r.header, r.text)
+				t.Errorf("%s: 503 has headers %v and body %s, want Retry-After and a mention of the purge", name, r.header, r.text)
 			}
 		}
 		c.bucket.fail(nil)
@@ -176,7 +176,7 @@ func TestCreationAfterFailedPurge(t *testing.T) {
 		later.expectWithoutCredentials(200, "/owner/tables", table)
 		later.finishPurges()
 		if isKept := name == "denied"; c.exists(file) != isKept || strings.Contains(log.String(), "files were not deleted") != isKept {
-			t.Errorf("%s: the file exists: %v; the log is\n%s", name, c.exists(file), log)
+			t.Errorf("%s: file exists = %v, want %v, with a warning only if it is kept; log:\n%s", name, c.exists(file), isKept, log)
 		}
 	}
 }
@@ -213,10 +213,10 @@ func TestPurgeOfEarlierRelease(t *testing.T) {
 		file := c.purge(dir)
 		c.forget("iceberg_folders")
 		if c.expectWithoutCredentials(200, "/owner/tables", newTable("beside", inDir(dir+"2"))); !c.exists(file) {
-			t.Fatal("a table in another folder has waited for the purge")
+			t.Fatal("creating a table in another directory waited for the purge")
 		}
 		if c.expectWithoutCredentials(200, "/owner/tables", newTable("t", inDir(dir))); c.exists(file) {
-			t.Error("the purge has not ended")
+			t.Error("create returned before the purge finished")
 		}
 	})
 }
@@ -242,7 +242,7 @@ func TestPurgeBehindSlowPurge(t *testing.T) {
 		}
 		defer close(resume)
 		if c.expectWithoutCredentials(200, "/owner/tables", newTable("t", inDir(dir))); c.exists(file) {
-			t.Error("the purge has not ended")
+			t.Error("create returned before the purge finished")
 		}
 		return true
 	})
@@ -268,7 +268,7 @@ func TestLogOfIncompletePurge(t *testing.T) {
 	c.expect(200, "write", "owner", "/owner/tables/registered", "")
 	for _, want := range []string{"some manifests cannot be read", "the metadata file is missing", "another table uses the same files"} {
 		if strings.Count(log.String(), want) != 1 {
-			t.Errorf("the log lacks %q:\n%s", want, log)
+			t.Errorf("want %q exactly once in the log:\n%s", want, log)
 		}
 	}
 }

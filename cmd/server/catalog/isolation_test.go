@@ -130,7 +130,7 @@ func (c tenants) put(file string) { c.check(c.bucket.WriteFile(file, []byte("row
 func (c tenants) drop(who, table string) {
 	c.t.Helper()
 	if r := send(c.handler, who, "DELETE", "/v1/namespaces"+table, ""); r.status != 204 {
-		c.t.Fatalf("drop %s: %d %s", table, r.status, r.text)
+		c.t.Fatalf("drop %s returned %d %s, want 204", table, r.status, r.text)
 	}
 }
 
@@ -141,7 +141,7 @@ func (c tenants) rename(status int, who, from, to string) {
 		return `{"namespace":["` + strings.Replace(table, ".", `"],"name":"`, 1) + `"}`
 	}
 	if r := send(c.handler, who, "POST", "/v1/tables/rename", `{"source":`+name(from)+`,"destination":`+name(to)+`}`); r.status != status {
-		c.t.Fatalf("rename %s to %s: %d %s", from, to, r.status, r.text)
+		c.t.Fatalf("rename %s to %s returned %d %s, want %d", from, to, r.status, r.text, status)
 	}
 }
 
@@ -237,7 +237,7 @@ func TestFoldersOfNamespaces(t *testing.T) {
 		location := c.expect(200, "", who, "/"+want[0], "").body["properties"].(map[string]any)["location"]
 		table := c.expect(200, "write", who, "/"+want[0]+"/tables", newTable("t")).metadata()["location"].(string)
 		if location != want[1] || !strings.HasPrefix(table, want[1]+"/t-") {
-			t.Errorf("%s: the location is %s, with the table %s", who, location, table)
+			t.Errorf("%s: namespace location = %s and table location = %s, want %s and a directory inside it", who, location, table, want[1])
 		}
 		// These are Trino's requests.
 		staged := c.expect(200, "write", who, "/"+want[0]+"/tables", newTable("s", inDir(want[1]+"/s-1"), stageCreate))
@@ -274,7 +274,7 @@ func TestCredentialsOfOverlappingTables(t *testing.T) {
 			c.expect(200, access, who, table, "")
 			c.expect(200, "", who, table, setLocation(root+"/moved/"+name))
 			if got := c.expect(200, "write", who, table, "").prefixes(root); got != "/moved/"+name {
-				t.Errorf("%s of %s: credentials for %s", name, who, got)
+				t.Errorf("table %s as %s: credentials cover %s, want /moved/%s", name, who, got, name)
 			}
 		}
 	}
@@ -303,7 +303,7 @@ func TestSharedFolderInNamespace(t *testing.T) {
 	r := send(c.handler, "admin", "POST", "/v1/transactions/commit", `{"table-changes":[`+
 		`{"identifier":{"namespace":["owner"],"name":"c"},`+move+`,{"identifier":{"namespace":["stranger"],"name":"c"},`+move+`]}`)
 	if r.status != 403 {
-		t.Errorf("one transaction moves two tables to one folder: %d %s", r.status, r.text)
+		t.Errorf("moving two tables to one directory in a transaction returned %d %s, want 403", r.status, r.text)
 	}
 }
 
@@ -371,11 +371,11 @@ func TestEarlierLocationsAreProtected(t *testing.T) {
 		given := c.expect(200, "write", "admin", "/stranger/register", registration("t", second.metadataLocation()))
 		for _, r := range []response{registered, again, given, c.expect(200, "write", "stranger", "/stranger/tables/t", "")} {
 			if got := r.prefixes(w); got != "/second /third /ü/first" {
-				t.Errorf("credentials for %s", got)
+				t.Errorf("credentials cover %s, want /second /third /ü/first", got)
 			}
 		}
 		if got := c.expect(200, "write", "stranger", "/stranger/tables/t/credentials", "").prefixes(w); got != "/" {
-			t.Errorf("Java needs a single credential for all folders, not %s", got)
+			t.Errorf("credentials cover %s, want /, because Java needs a single credential for all directories", got)
 		}
 	})
 }

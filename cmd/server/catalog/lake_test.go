@@ -164,7 +164,7 @@ func (t scanTask) firstID(tb testing.TB) (id int) {
 		Values []string `json:"values"`
 	}
 	if err := json.Unmarshal(t.File["lower-bounds"], &bounds); err != nil || !slices.Equal(bounds.Keys, []int{1}) {
-		tb.Fatalf("lower bounds: %s", t.File["lower-bounds"])
+		tb.Fatalf("lower bounds = %s, want bounds for field 1 only", t.File["lower-bounds"])
 	}
 	if _, err := fmt.Sscanf(bounds.Values[0], "%02X", &id); err != nil {
 		tb.Fatal(err)
@@ -187,7 +187,7 @@ func (l *lake) plan(name, body string, headers ...string) planResult {
 	l.t.Helper()
 	r := l.result(l.do("POST", tablePath(name)+"/plan", body, headers...))
 	if r.Status != "completed" || r.ID == "" || r.Tasks == nil {
-		l.t.Fatalf("%s: %+v", body, r)
+		l.t.Fatalf("plan %s = %+v, want a completed plan with an ID and tasks", body, r)
 	}
 	return r
 }

@@ -38,7 +38,7 @@ func (c tenants) expectRoundTrips(limit int, do func()) {
 	start := time.Now()
 	do()
 	if count := int(time.Since(start) / roundTrip); count > limit {
-		c.t.Errorf("%d round trips have followed one another; want at most %d", count, limit)
+		c.t.Errorf("took %d sequential round trips, want at most %d", count, limit)
 	}
 }
 
@@ -80,7 +80,7 @@ func TestDistantPurge(t *testing.T) {
 		c.drop("owner", "/owner/tables/t?purgeRequested=true")
 		c.expectRoundTrips(30, func() { c.expectWithoutCredentials(200, "/owner/tables", newTable("t", inDir(dir))) })
 		if count := c.countExisting(files...); count > 0 {
-			t.Errorf("%d files remain", count)
+			t.Errorf("%d files remain, want 0", count)
 		}
 	})
 }
@@ -100,7 +100,7 @@ func TestDistantIncrementalPlan(t *testing.T) {
 		c.expectRoundTrips(12, func() {
 			r := c.expectWithoutCredentials(200, "/owner/tables/t/plan", `{"start-snapshot-id":1,"end-snapshot-id":201}`)
 			if count := strings.Count(r.text, ".parquet"); count != 200 {
-				t.Errorf("the plan has %d files", count)
+				t.Errorf("the plan has %d files, want 200", count)
 			}
 		})
 	})
@@ -159,7 +159,7 @@ func TestDistantOldMetadataFiles(t *testing.T) {
 		defer stop()
 		<-time.After(2*roundTrip + roundTrip/2)
 		if count := c.countExisting(files...); count != 2 {
-			t.Errorf("%d files remain after two round trips", count)
+			t.Errorf("%d files remain after two round trips, want 2", count)
 		}
 		<-time.After(time.Second) // the purge ends
 	})
@@ -175,7 +175,7 @@ func TestCreationAfterCrashDuringPurge(t *testing.T) {
 			c.check(err)
 			c.expectWithoutCredentials(200, "/owner/tables", newTable(name, inDir(dir)))
 			if c.exists(file) {
-				t.Errorf("%s: the purge has not ended", name)
+				t.Errorf("%s: create returned before the purge finished", name)
 			}
 		}
 	})
@@ -193,7 +193,7 @@ func TestSlowPurgeKeepsItsLease(t *testing.T) {
 		var attempts int
 		c.check(c.config.DB.NewRaw("SELECT attempts FROM iceberg_deletions").Scan(t.Context(), &attempts))
 		if attempts != 1 {
-			t.Errorf("the purge has had %d attempts", attempts)
+			t.Errorf("the purge took %d attempts, want 1", attempts)
 		}
 		<-time.After(time.Minute) // the purge ends
 	})

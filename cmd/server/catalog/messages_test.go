@@ -108,11 +108,11 @@ func TestMessages(t *testing.T) {
 		tablePath("table"): table.text,
 	} {
 		if r := s.get(path); r.text != want {
-			t.Errorf("%s: %s; want %s", path, r.text, want)
+			t.Errorf("GET %s = %s, want %s", path, r.text, want)
 		}
 	}
 	if files := s.metadataFiles(); len(files) != 4 {
-		t.Errorf("files were left behind: %q", files)
+		t.Errorf("metadata files = %q, want 4 with none left by failed requests", files)
 	}
 }
 
@@ -125,7 +125,7 @@ func TestAdvertisedOperations(t *testing.T) {
 		advertised[endpoint.(string)] = true
 	}
 	if len(advertised) != 31 {
-		t.Errorf("advertised: %v", advertised)
+		t.Errorf("advertised endpoints = %v, want 31", advertised)
 	}
 	for _, op := range generated.Operations {
 		i := 0
@@ -134,7 +134,7 @@ func TestAdvertisedOperations(t *testing.T) {
 		}
 		c := accessCases[i]
 		if status := s.do(c.method, c.path, c.body).status; (status == 501) == advertised[op.Endpoint()] {
-			t.Errorf("%s: advertised %v, status %d", op.Endpoint(), advertised[op.Endpoint()], status)
+			t.Errorf("%s: advertised = %v and status = %d, want 501 only if it is not advertised", op.Endpoint(), advertised[op.Endpoint()], status)
 		}
 	}
 }
@@ -148,7 +148,7 @@ func TestWarehouses(t *testing.T) {
 		s.must(status, s.get("/v1/config"+query))
 	}
 	if r := s.get("/v1/config?warehouse=other"); r.message() != "NoSuchWarehouseException: Warehouse does not exist: other" {
-		t.Error(r.text)
+		t.Errorf("GET /v1/config for another warehouse returned %s, want NoSuchWarehouseException", r.text)
 	}
 	s = start(t, catalog.Config{}) // accepts every name
 	s.must(200, s.get("/v1/config?warehouse=any"))

@@ -168,12 +168,12 @@ func TestConcurrentNamespaceChanges(t *testing.T) {
 		count[status]++
 	}
 	if count[200] != 1 || count[409] != callers-1 {
-		t.Errorf("statuses of the creates: %v", count)
+		t.Errorf("create statuses = %v, want one 200 and the rest 409", count)
 	}
 	if properties, _ := s.loadNamespace("shared", "one").body["properties"].(map[string]any); !cmp.Equal(properties, want) {
 		t.Errorf("the properties are %v, want %v", properties, want)
 	}
 	if names, _, _ := s.list("?parent=shared"); !cmp.Equal(names, []string{"shared|one"}) {
-		t.Errorf("left over: %q", names)
+		t.Errorf("remaining namespaces = %q, want only shared|one", names)
 	}
 }

@@ -37,7 +37,7 @@ func (s server) loadNamespace(levels ...string) response {
 	}
 	properties, _ := r.body["properties"].(map[string]any)
 	if location, _ := properties["location"].(string); !strings.HasPrefix(location, s.warehouse+"/") {
-		s.t.Fatalf("no location in the warehouse: %s", r.text)
+		s.t.Fatalf("the namespace has no location inside the warehouse: %s", r.text)
 	}
 	delete(properties, "location")
 	r.text = toJSON(r.body)
@@ -58,7 +58,7 @@ func TestLocationOfNamespace(t *testing.T) {
 		want, loaded := s.warehouse+c[1], s.get(namespacePath("ns"))
 		table := s.must(200, s.createTable(strings.Repeat("t", i+1))).metadata()["location"].(string)
 		if loaded.body["properties"].(map[string]any)["location"] != want || !strings.HasPrefix(table, want+"/t") {
-			t.Errorf("%s: %s, with a table in %s", c[0], loaded.text, table)
+			t.Errorf("%s: loaded %s with a table in %s, want location %s", c[0], loaded.text, table, want)
 		}
 	}
 }
@@ -83,7 +83,7 @@ func TestMissingNamespaceExists(t *testing.T) {
 	t.Parallel()
 	r := start(t, catalog.Config{}).do("HEAD", namespacePath("none"), "")
 	if r.status != 404 || r.text != "" || r.header.Get("Content-Type") != "" {
-		t.Errorf("%d %q %v", r.status, r.text, r.header)
+		t.Errorf("HEAD returned %d %q %v, want 404 with no body or Content-Type", r.status, r.text, r.header)
 	}
 }
 
@@ -106,7 +106,7 @@ func TestInvalidNamespaces(t *testing.T) {
 	} {
 		r := s.post("/v1/namespaces", body)
 		if r.status != 400 || !strings.HasPrefix(r.message(), "BadRequestException: ") || !strings.Contains(r.message(), want) {
-			t.Errorf("%s: %d %s; want %q", body, r.status, r.text, want)
+			t.Errorf("create with %s returned %d %s, want 400 with %q", body, r.status, r.text, want)
 		}
 	}
 	for _, path := range []string{"/v1/namespaces/a%1F", "/v1/namespaces/%1Fa", "/v1/namespaces/a%00"} {
@@ -143,7 +143,7 @@ func TestSeparators(t *testing.T) {
 			children = nil // in a query, a.b then means ["a","b"], which has no children
 		}
 		if names, _, r := s.list("?parent=a.b"); r.status != 200 || !cmp.Equal(names, children) {
-			t.Errorf("separator %q: list below a.b: %d %q", separator, r.status, names)
+			t.Errorf("separator %q: listing a.b returned %d %q, want 200 %q", separator, r.status, names, children)
 		}
 		if names, _, _ := s.list("?parent=a.b%1F"); names != nil {
 			t.Errorf("separator %q: a parent with an empty level has children %q", separator, names)
@@ -155,11 +155,11 @@ func TestSeparatorConfig(t *testing.T) {
 	t.Parallel()
 	r := start(t, catalog.Config{Separator: "%2e"}).get("/v1/config")
 	if got := r.body["overrides"].(map[string]any)["namespace-separator"]; got != "%2E" {
-		t.Errorf("the server sends the separator %v", got)
+		t.Errorf("namespace-separator = %v, want %%2E", got)
 	}
 	for _, invalid := range []string{"a", "%61", "-7-", "%", "%2", "/", "a b", "?", "#"} {
 		if _, err := catalog.New(catalog.Config{Separator: invalid}); err == nil || !strings.Contains(err.Error(), "separator") {
-			t.Errorf("separator %q: %v", invalid, err)
+			t.Errorf("New with separator %q = %v, want an error about the separator", invalid, err)
 		}
 	}
 }
@@ -184,12 +184,12 @@ func TestMissingParents(t *testing.T) {
 	t.Parallel()
 	s := start(t, catalog.Config{})
 	if r := s.get("/v1/namespaces?parent="); r.text != `{"namespaces":[]}` { // the root always exists
-		t.Errorf("%d %s", r.status, r.text)
+		t.Errorf("listing the root returned %d %s, want an empty list", r.status, r.text)
 	}
 	s.must(200, s.create("a", "b", "c"))
 	for query, want := range map[string]string{"": "a", "?parent=a": "a|b", "?parent=a%1Fb": "a|b|c"} {
 		if names, _, _ := s.list(query); !cmp.Equal(names, []string{want}) {
-			t.Errorf("list%s: %q", query, names)
+			t.Errorf("list%s = %q, want only %q", query, names, want)
 		}
 	}
 	for _, method := range []string{"GET", "HEAD", "DELETE"} {
@@ -199,7 +199,7 @@ func TestMissingParents(t *testing.T) {
 	s.must(409, s.do("DELETE", namespacePath("a"), ""))
 	s.must(204, s.do("DELETE", namespacePath("a", "b", "c"), ""))
 	if names, _, r := s.list("?parent=a"); r.status != 200 || names != nil {
-		t.Errorf("a has children left: %d %q", r.status, names)
+		t.Errorf("listing a returned %d %q, want 200 and no children", r.status, names)
 	}
 	s.must(404, s.get("/v1/namespaces?parent=a%1Fb"))
 }
@@ -227,7 +227,7 @@ func TestUpdateProperties(t *testing.T) {
 	} {
 		r := s.post(namespacePath(c.namespace)+"/properties", c.body)
 		if r.status != c.status || !strings.Contains(r.text, c.want) {
-			t.Errorf("%s: %d %s; want %d %s", c.body, r.status, r.text, c.status, c.want)
+			t.Errorf("update with %s returned %d %s, want %d %s", c.body, r.status, r.text, c.status, c.want)
 		}
 	}
 	want := `{"namespace":["a"],"properties":{"change":"4","keep":"1","new":"5"}}`
@@ -247,7 +247,7 @@ func (s server) pages(query string, size int) (pages [][]string) {
 			return pages
 		}
 		if next == "" {
-			s.t.Fatalf("clients repeat the first page for ever, because the token is empty: %s", r.text)
+			s.t.Fatalf("the page token is empty, so clients would repeat the first page forever: %s", r.text)
 		}
 		token = next
 	}
@@ -291,13 +291,13 @@ func TestPagesDuringChanges(t *testing.T) {
 	s.create("a")
 	s.create("e")
 	if names, _, _ := s.list("?pageSize=9&pageToken=" + next); !cmp.Equal(names, []string{"e", "f"}) {
-		t.Errorf("second page: %q", names)
+		t.Errorf("second page = %q, want e and f", names)
 	}
 	for _, name := range []string{"e", "f"} {
 		s.do("DELETE", namespacePath(name), "")
 	}
 	if names, again, r := s.list("?pageSize=9&pageToken=" + next); r.status != 200 || names != nil || again != "" {
-		t.Errorf("second page without names: %d %s", r.status, r.text)
+		t.Errorf("second page returned %d %s, want 200 with no names or token", r.status, r.text)
 	}
 }
 
@@ -315,7 +315,7 @@ func TestInvalidPages(t *testing.T) {
 		"pageToken=" + url.QueryEscape(token+"="), "parent=p&pageToken=" + token,
 	} {
 		if r := s.get("/v1/namespaces?" + query); r.status != 400 {
-			t.Errorf("%s: %d %s", query, r.status, r.text)
+			t.Errorf("listing with %s returned %d %s, want 400", query, r.status, r.text)
 		}
 	}
 }

@@ -43,15 +43,15 @@ func TestFilesOutsideOfFolders(t *testing.T) {
 	c := newTenants(t, "sqlite")
 	importFile(t, c)
 	if r := c.expect(200, "", "admin", "/ns/tables/t", ""); r.body["config"] != nil {
-		t.Error(r.text)
+		t.Errorf("load returned %s, want no config", r.text)
 	}
 	if r := c.expect(200, "write", "admin", "/ns/tables/t", "", "X-Client-Version", "Apache Iceberg 1.11.0"); r.body["config"] != nil {
-		t.Error(r.text)
+		t.Errorf("load by Java returned %s, want no config", r.text)
 	}
 	c.expect(200, "write", "admin", "/ns/tables/t/credentials", "")
 	c.includeImportedDir()
 	if r := c.expect(200, "write", "admin", "/ns/tables/t", ""); r.body["config"] == nil {
-		t.Error(r.text)
+		t.Errorf("load returned %s, want a config", r.text)
 	}
 	c.expect(200, "", "admin", "/ns/tables", newTable("far", withProperty("write.data.path", "test://elsewhere/data")))
 }

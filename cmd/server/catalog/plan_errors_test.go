@@ -30,7 +30,7 @@ func TestPlanInParts(t *testing.T) {
 	changed := l.appendFiles(l.table("t", false, nil), files)
 	r := l.plan("t", `{}`)
 	if len(r.Tasks) != 2000 || len(r.PlanTasks) != 2 {
-		t.Fatalf("%d files, %d tasks", len(r.Tasks), len(r.PlanTasks))
+		t.Fatalf("the plan has %d files and %d plan tasks, want 2000 and 2", len(r.Tasks), len(r.PlanTasks))
 	}
 	l.append(changed, row(1, "a", "2024-01-01"))
 	other := &lake{server: startServer(t, config, ""), t: t}
@@ -40,15 +40,15 @@ func TestPlanInParts(t *testing.T) {
 	}
 	for i := range files {
 		if path := fmt.Sprintf("%s/data/%06d.parquet", changed.Location(), i); !found[path] {
-			t.Fatalf("no part has %s", path)
+			t.Fatalf("no part contains %s", path)
 		}
 	}
 	if len(found) != files {
-		t.Errorf("%d files in all parts", len(found))
+		t.Errorf("the parts contain %d files, want %d", len(found), files)
 	}
 	again := other.result(other.get(tablePath("t") + "/plan/" + r.ID))
 	if len(again.Tasks) != 2000 || !slices.Equal(again.PlanTasks, r.PlanTasks) {
-		t.Errorf("fetched again: %d files, %d tasks", len(again.Tasks), len(again.PlanTasks))
+		t.Errorf("fetching the plan again returned %d files and %d plan tasks, want 2000 and the same tasks", len(again.Tasks), len(again.PlanTasks))
 	}
 }
 
@@ -88,7 +88,7 @@ func TestUnknownPlans(t *testing.T) {
 	} {
 		r := l.do(c.method, c.path, c.body)
 		if got := fmt.Sprint(r.status, " ", r.message()); !strings.HasPrefix(got, c.want) {
-			t.Errorf("%s %s: %s, want %s", c.method, c.path, got, c.want)
+			t.Errorf("%s %s returned %s, want %s", c.method, c.path, got, c.want)
 		}
 	}
 }
@@ -110,7 +110,7 @@ func TestPlanIDsOfOldTables(t *testing.T) {
 	} {
 		file := diskPath(created.Location()) + "/metadata/" + name + ".metadata.json"
 		if changed == string(text) || os.WriteFile(file, []byte(changed), 0o600) != nil {
-			t.Fatalf("%s: %s", name, changed)
+			t.Fatalf("%s: the metadata is unchanged or could not be written: %s", name, changed)
 		}
 		l.must(200, unchecked.post("/v1/namespaces/ns/register", registration(name, "file:"+file)))
 		r := l.plan(name, `{}`)
@@ -143,20 +143,21 @@ func TestPlansAreReplayed(t *testing.T) {
 		for name, send := range requests {
 			after := send()
 			if after.status != before[name].status || withoutSecret(after) != withoutSecret(before[name]) || !after.replayed() {
-				t.Errorf("%s: first %d %.300s\nagain %d %v %.300s", name, before[name].status, before[name].text, after.status, after.header, after.text)
+				t.Errorf("%s: first response %d %.300s\nretry %d %v %.300s\nwant a replay of the first",
+					name, before[name].status, before[name].text, after.status, after.header, after.text)
 			}
 		}
 		if one, two := before["plan"].secret(), requests["plan"]().secret(); one == "" || two == "" || one == two {
-			t.Errorf("credentials %q, then %q", one, two)
+			t.Errorf("got credentials %q and then %q, want fresh ones for the replay", one, two)
 		}
 		l.must(204, l.do("DELETE", tablePath("t"), ""))
 		if r := l.must(200, requests["tasks"]()); r.text != before["tasks"].text {
-			t.Errorf("after a drop: %.300s", r.text)
+			t.Errorf("retry after a drop returned %.300s, want the original tasks", r.text)
 		}
 		l.must(422, l.do("POST", tablePath("t")+"/plan", `{}`, planKey...))
 		if s.mode == runtime.ModeTransactional {
 			if largest := s.query("SELECT MAX(LENGTH(response_summary)) FROM iceberg_idempotency_key_meta"); largest == 0 || largest > 3000 {
-				t.Errorf("the largest record has %d bytes", largest)
+				t.Errorf("the largest record has %d bytes, want 1 to 3000", largest)
 			}
 		}
 	})
@@ -188,7 +189,7 @@ func TestSlowPlan(t *testing.T) {
 	l.must(200, namespace)
 	l.must(200, first)
 	if again := plan(); again.text != first.text || !again.replayed() {
-		t.Errorf("first %s\nagain %v %s", first.text, again.header, again.text)
+		t.Errorf("first response %s\nretry %v %s\nwant a replay of the first", first.text, again.header, again.text)
 	}
 }
 
@@ -232,11 +233,12 @@ func TestPlanOfDamagedManifests(t *testing.T) {
 		}
 		planned, fetched := l.post(tablePath("t")+"/plan", `{}`), l.get(tablePath("t")+"/plan/"+id)
 		if planned.status != c.status || fetched.status != 404 || !strings.HasPrefix(fetched.message(), "NoSuchPlanIdException: ") {
-			t.Errorf("%s: planned %d, fetched %d %s", c.name, planned.status, fetched.status, fetched.text)
+			t.Errorf("%s: plan returned %d and fetch %d %s, want %d and 404 NoSuchPlanIdException",
+				c.name, planned.status, fetched.status, fetched.text, c.status)
 		}
 		for _, r := range []response{planned, fetched} {
 			if !strings.Contains(r.message(), c.file) || strings.Contains(r.text, "secret") {
-				t.Errorf("%s: %s", c.name, r.text)
+				t.Errorf("%s: got %s, want a message that names %s without quoting its content", c.name, r.text, c.file)
 			}
 		}
 		writeFile(t, c.file, content[c.file])
@@ -244,7 +246,7 @@ func TestPlanOfDamagedManifests(t *testing.T) {
 	// For a manifest that ends within its entries, the name of the file is unknown.
 	writeFile(t, manifest, content[manifest][:len(content[manifest])-40])
 	if r := l.post(tablePath("t")+"/plan", `{}`); r.status != 406 || !strings.Contains(r.message(), "cannot be decoded") {
-		t.Errorf("half a manifest: %d %s", r.status, r.text)
+		t.Errorf(`plan with a truncated manifest returned %d %s, want 406 "cannot be decoded"`, r.status, r.text)
 	}
 }
 
@@ -296,7 +298,7 @@ func TestPlanOutside(t *testing.T) {
 		s.must(200, s.post(tablePath("t"), update(addSnapshot(i+1, file))))
 		r := s.post(tablePath("t")+"/plan", fmt.Sprintf(`{"snapshot-id":%d}`, i+1))
 		if r.status != 406 || !strings.Contains(r.message(), "outside the locations") || !strings.Contains(r.message(), file) {
-			t.Errorf("%s: %d %s", file, r.status, r.text)
+			t.Errorf("plan with %s returned %d %s, want 406 naming the file as outside the allowed locations", file, r.status, r.text)
 		}
 	}
 }
@@ -311,7 +313,7 @@ func TestPlanWithStorageFailure(t *testing.T) {
 		bucket.fail(c.err)
 		r := s.mustBe(c.outcome, s.post(tablePath("t")+"/plan", `{"snapshot-id":1}`))
 		if !strings.Contains(r.message(), location+"/list.avro") || strings.Contains(r.text, "secret") {
-			t.Error(r.text)
+			t.Errorf("plan returned %s, want a message that names list.avro without the secret", r.text)
 		}
 	}
 }
@@ -323,7 +325,7 @@ func TestPlanWithNaN(t *testing.T) {
 	l.tableOfAllTypes(map[int]any{5: math.NaN()})
 	r := l.must(406, l.post(tablePath("t")+"/plan", `{}`))
 	if !strings.HasPrefix(r.message(), "UnsupportedOperationException: Partition field double_part of ") {
-		t.Error(r.text)
+		t.Errorf("plan returned %s, want UnsupportedOperationException for double_part", r.text)
 	}
 }
 
@@ -342,10 +344,10 @@ func TestPlanWithDamagedDeletionVector(t *testing.T) {
 	l.removeDataFileNames(changed)
 	r := l.must(406, l.post(tablePath("t")+"/plan", `{}`))
 	if !strings.Contains(r.message(), "does not reference a data file") {
-		t.Error(r.message())
+		t.Errorf("plan returned %s, want an error about the missing data file reference", r.message())
 	}
 	if r := l.plan("t", fmt.Sprintf(`{"snapshot-id":%d}`, before)); len(r.Tasks) != 1 {
-		t.Errorf("the snapshot before the delete: %+v", r)
+		t.Errorf("plan of the snapshot before the delete = %+v, want one task", r)
 	}
 }
 
@@ -410,7 +412,7 @@ func TestPlanAfterRepairedSpec(t *testing.T) {
 		}
 		l.must(200, l.post("/v1/namespaces/ns/register", registration("t", "file:"+file, `"overwrite":true`)))
 		if got := string(l.plan("t", `{"filter":{"type":"eq","term":"c1","value":7}}`).Tasks[0].Residual); got != c.residual {
-			t.Errorf("partitioned by column %s: the residual filter is %s", c.source, got)
+			t.Errorf("partitioned by column %s: residual filter = %s, want %s", c.source, got, c.residual)
 		}
 	}
 }

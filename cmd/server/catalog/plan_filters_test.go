@@ -174,7 +174,7 @@ func TestPlansHaveAllMatchingRows(t *testing.T) {
 					}
 					residual, planned := residuals[files[r.id]]
 					if !planned || residual == "false" {
-						t.Fatalf("%s matches %s; its file is in the plan: %v, with the residual %q", filter.text, r.json(), planned, residual)
+						t.Fatalf("filter %s matches row %s, but its file has planned = %v and residual %q", filter.text, r.json(), planned, residual)
 					}
 				}
 			})

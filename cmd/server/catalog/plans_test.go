@@ -59,7 +59,7 @@ func TestPlanWithFilter(t *testing.T) {
 		`{"type":"or","left":{"type":"gt","term":"id","value":4},"right":{"type":"eq","left":{"type":"apply","function":"f","arguments":[]},"right":1}}`:                  {1, 3, 5},
 	} {
 		if got := l.plannedIDs("t", `{"stats-fields":["id"],"filter":`+filter+`}`); !slices.Equal(got, want) {
-			t.Errorf("%s: got %v, want %v", filter, got, want)
+			t.Errorf("plan with filter %s = %v, want %v", filter, got, want)
 		}
 	}
 }
@@ -94,7 +94,7 @@ func TestResidualFilters(t *testing.T) {
 			got[string(task.File["partition"])] = string(task.Residual)
 		}
 		if !maps.Equal(got, want) {
-			t.Errorf("%s: got %v, want %v", filter, got, want)
+			t.Errorf("residuals for filter %s = %v, want %v", filter, got, want)
 		}
 	}
 }
@@ -143,7 +143,7 @@ func TestPlanOfEmptyTable(t *testing.T) {
 		r := l.plan("t", body)
 		fetched := l.result(l.get(tablePath("t") + "/plan/" + r.ID))
 		if len(r.Tasks)+len(r.PlanTasks)+len(r.DeleteFiles)+len(fetched.Tasks) != 0 || fetched.Status != "completed" {
-			t.Errorf("%s: %+v, fetched %+v", body, r, fetched)
+			t.Errorf("plan %s = %+v, fetched as %+v; want a completed, empty plan", body, r, fetched)
 		}
 		l.must(204, l.do("DELETE", tablePath("t")+"/plan/"+r.ID, ""))
 	}
@@ -176,7 +176,7 @@ func TestPlanOfSnapshots(t *testing.T) {
 		`{"stats-fields":["id"]}`: {1, 3, 5},
 	} {
 		if got := l.plannedIDs("t", body); !slices.Equal(got, want) {
-			t.Errorf("%s: got %v, want %v", body, got, want)
+			t.Errorf("plan %s = %v, want %v", body, got, want)
 		}
 	}
 	for body, want := range map[string]string{
@@ -189,7 +189,7 @@ func TestPlanOfSnapshots(t *testing.T) {
 		`{"select":["nix"]}`:                        `Field /select: column "nix" does not exist`,
 	} {
 		if r := l.post(tablePath("t")+"/plan", body); r.status != 400 || !strings.HasPrefix(r.message(), "BadRequestException: "+want) {
-			t.Errorf("%s: %d %s", body, r.status, r.text)
+			t.Errorf("plan %s returned %d %s, want 400 %s", body, r.status, r.text, want)
 		}
 	}
 }
@@ -209,7 +209,7 @@ func TestPlanWithSnapshotSchema(t *testing.T) {
 	body := `{"snapshot-id":%d,"use-snapshot-schema":%v,"stats-fields":["id"],"filter":{"type":"eq","term":%q,"value":"b"}}`
 	for column, ofSnapshot := range map[string]bool{"kind": true, "sort": false} {
 		if got := l.plannedIDs("t", fmt.Sprintf(body, old, ofSnapshot, column)); !slices.Equal(got, []int{2}) {
-			t.Errorf("%s: %v", column, got)
+			t.Errorf("plan with a filter on %s = %v, want [2]", column, got)
 		}
 		l.must(400, l.post(tablePath("t")+"/plan", fmt.Sprintf(body, old, !ofSnapshot, column)))
 	}
@@ -232,7 +232,7 @@ func TestPlanOfFewRows(t *testing.T) {
 		`{"min-rows-requested":3,"filter":{"type":"true"}}`:                          2,
 	} {
 		if got := len(l.plan("t", body).Tasks); got != want {
-			t.Errorf("%s: %d files, want %d", body, got, want)
+			t.Errorf("plan %s has %d files, want %d", body, got, want)
 		}
 	}
 	l.delete(changed, 0, 10, 20, 30)
@@ -264,19 +264,19 @@ func TestPlanWithDeletes(t *testing.T) {
 
 			r := l.plan("t", `{"stats-fields":["id"]}`)
 			if len(r.Tasks) != 3 || len(r.DeleteFiles) != 1 || r.DeleteFiles[0].Content != c.content || r.DeleteFiles[0].Format != c.format {
-				t.Fatalf("%+v", r)
+				t.Fatalf("plan = %+v, want 3 tasks and one %s file in format %s", r, c.content, c.format)
 			}
 			for _, task := range r.Tasks {
 				first := task.firstID(t)
 				if first == 1 != slices.Equal(task.Deletes, []int{0}) && first != 3 {
-					t.Errorf("the file of %d has deletes %v", first, task.Deletes)
+					t.Errorf("the file that starts at ID %d has unexpected deletes %v", first, task.Deletes)
 				}
 				if c.format == "puffin" && first == 1 && r.DeleteFiles[0].Referenced != task.path() {
-					t.Errorf("the deletion vector refers to %s", r.DeleteFiles[0].Referenced)
+					t.Errorf("the deletion vector references %s, want %s", r.DeleteFiles[0].Referenced, task.path())
 				}
 			}
 			if c.content == "equality-deletes" && !slices.Equal(r.DeleteFiles[0].EqualityIDs, []int{1}) {
-				t.Errorf("equality ids: %v", r.DeleteFiles[0].EqualityIDs)
+				t.Errorf("equality IDs = %v, want [1]", r.DeleteFiles[0].EqualityIDs)
 			}
 			read, err := changed.Scan(table.WithScanPlanningMode(table.ScanPlanningRemote)).ToArrowTable(t.Context())
 			if err != nil {
@@ -284,7 +284,7 @@ func TestPlanWithDeletes(t *testing.T) {
 			}
 			defer read.Release()
 			if read.NumRows() != 5 {
-				t.Errorf("a client reads %d rows", read.NumRows())
+				t.Errorf("the client read %d rows, want 5", read.NumRows())
 			}
 		})
 	}
@@ -390,11 +390,11 @@ func TestPlannedPartitions(t *testing.T) {
 	}
 	tasks, err := created.Scan(table.WithScanPlanningMode(table.ScanPlanningRemote)).PlanFiles(t.Context())
 	if err != nil || len(tasks) != 1 {
-		t.Fatal(tasks, err)
+		t.Fatalf("the client planned %v, %v, want one task", tasks, err)
 	}
 	spec := created.Spec()
 	if bytes := tasks[0].File.Partition()[spec.Field(12).FieldID]; !slices.Equal(bytes.([]byte), []byte{0, 0xff}) {
-		t.Errorf("a client reads %v", bytes)
+		t.Errorf("the client read partition value %v, want [0 255]", bytes)
 	}
 }
 

@@ -34,7 +34,7 @@ func TestRegistrationDuringLatePurge(t *testing.T) {
 				r := send(c.handler, "owner", "POST", "/v1/namespaces/owner/register", registration("again", metadata))
 				<-time.After(time.Second)
 				if r.status != 404 {
-					t.Errorf("got %d, and %d of %d files remain", r.status, c.countExisting(files...), len(files))
+					t.Errorf("register returned %d with %d of %d files remaining, want 404", r.status, c.countExisting(files...), len(files))
 				}
 			})
 		})
@@ -58,7 +58,7 @@ func TestOvertakenPurgeStops(t *testing.T) {
 		defer stop()
 		<-time.After(roundTrip)
 		if !isDeleting.Load() {
-			t.Error("the purge has not begun")
+			t.Error("the purge did not start")
 		}
 		c.bucket.onRemove.Store(nil)
 		c.after(time.Minute).finishPurges()

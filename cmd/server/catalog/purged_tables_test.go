@@ -86,7 +86,7 @@ func (p purgedTable) expectRejections(after time.Duration) {
 	} {
 		for _, body := range []string{registration("again", file), registration(live, file, `"overwrite":true`)} {
 			if r := node.expect(404, "", "admin", "/owner/register", body); !strings.Contains(r.text, "has run a purge") {
-				p.t.Errorf("%s: %s", body, r.text)
+				p.t.Errorf("register %s returned %s, want a message about the purge", body, r.text)
 			}
 		}
 	}

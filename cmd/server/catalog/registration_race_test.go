@@ -39,7 +39,8 @@ func TestRegistrationDuringPurge(t *testing.T) {
 						count := c.countExisting(files...)
 						isWhole := r.status == 200 && count == len(files)
 						if !isWhole && r.status != 404 {
-							t.Errorf("%s: got %d, and %d of %d files remain", name, r.status, count, len(files))
+							t.Errorf("%s: register returned %d with %d of %d files remaining, want 404 unless all remain",
+								name, r.status, count, len(files))
 						}
 					})
 				}
@@ -81,7 +82,7 @@ func TestRegistrationBeforePurge(t *testing.T) {
 		c.expectWithoutCredentials(200, "/owner/register", registration("again", metadata))
 		c.finishPurges()
 		if count := c.countExisting(files...); count != len(files) {
-			t.Errorf("%d of %d files remain", count, len(files))
+			t.Errorf("%d of %d files remain, want all", count, len(files))
 		}
 	})
 }

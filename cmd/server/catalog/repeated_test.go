@@ -61,7 +61,7 @@ func TestRepeatedCommit(t *testing.T) {
 			before := s.must(200, s.get(tablePath(name)))
 			repeated := s.mustBe(c.want, s.post(tablePath(name), c.repeated))
 			if c.want.status == 200 && repeated.metadataLocation() != before.metadataLocation() {
-				t.Errorf("returned %s, current is %s", repeated.metadataLocation(), before.metadataLocation())
+				t.Errorf("the repeated commit returned %s, want the current metadata %s", repeated.metadataLocation(), before.metadataLocation())
 			}
 			if after := s.get(tablePath(name)); after.text != before.text {
 				t.Errorf("the table changed from %s to %s", before.text, after.text)
@@ -86,7 +86,7 @@ func TestRepeatedCreate(t *testing.T) {
 	body := createCommit(testUUID, s.warehouse+"/ns/t")
 	created := s.must(200, s.post(tablePath("t"), body))
 	if repeated := s.must(200, s.post(tablePath("t"), body)); repeated.metadataLocation() != created.metadataLocation() {
-		t.Errorf("the second request created %s", repeated.metadataLocation())
+		t.Errorf("the repeated create returned %s, want the original metadata location", repeated.metadataLocation())
 	}
 	other := strings.NewReplacer(testUUID, "22222222-2222-4222-8222-222222222222", `-id":1,`, `-id":9,`).Replace(body)
 	s.must(409, s.post(tablePath("t"), other))
@@ -140,7 +140,7 @@ func TestConcurrentRepeatedCommits(t *testing.T) {
 			s.must(200, r)
 		}
 		if log := s.get(tablePath("t")).metadata()["metadata-log"].([]any); len(log) != 1 {
-			t.Errorf("%d commits were applied", len(log))
+			t.Errorf("%d commits were applied, want 1", len(log))
 		}
 	})
 }
@@ -194,7 +194,7 @@ func TestReconcile(t *testing.T) {
 		{"create with the UUID of another table", tablePath("t"), createCommit(testUUID, "file:/none"), serverError(attemptWasLost)},
 	} {
 		if r := post(c.path, c.body); !c.want.matches(r) {
-			t.Errorf("%s: %d %s, want %v", c.name, r.status, r.text, c.want)
+			t.Errorf("%s: POST returned %d %s, want %v", c.name, r.status, r.text, c.want)
 		}
 	}
 }

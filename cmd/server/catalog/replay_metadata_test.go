@@ -87,7 +87,7 @@ func TestReplayOfMetadataWithSecrets(t *testing.T) {
 		properties := map[string]string{"s3.secret-access-key": "s3cr3t", "source": "https://example.com/f?sig=s3cr3t", "owner": "zoe"}
 		staged, retryStaging := s.postWithKey(tablesPath, newTable("staged", stageCreate, `"properties":`+toJSON(properties)))
 		if again := retryStaging(); again.text != staged.text {
-			t.Errorf("the staged table is %s; want %s", again.text, staged.text)
+			t.Errorf("retry of the staged create returned %s, want %s", again.text, staged.text)
 		}
 
 		for path, creation := range map[string]string{tablesPath: newTable("n"), viewsPath: newView("n")} {
@@ -95,11 +95,11 @@ func TestReplayOfMetadataWithSecrets(t *testing.T) {
 			first, retry := s.postWithKey(path+"/n", update(setProperties(properties)))
 			s.must(204, s.do("DELETE", path+"/n", ""))
 			if again := retry(); again.text != first.text {
-				t.Errorf("with the file: got %s; want %s", again.text, first.text)
+				t.Errorf("retry while the file exists returned %s, want %s", again.text, first.text)
 			}
 			removeFiles(t, s.metadataFiles())
 			if again := s.must(200, retry()); strings.Contains(again.text, "s3cr3t") || !strings.Contains(again.text, "zoe") {
-				t.Errorf("without the file: %s", again.text)
+				t.Errorf("retry after the file was deleted returned %s, want the metadata without the secret", again.text)
 			}
 		}
 		if s.mode == runtime.ModeTransactional {
@@ -112,7 +112,7 @@ func checkRecordsLack(t *testing.T, s server, secret string) {
 	t.Helper()
 	var summaries []string
 	if err := s.db.NewRaw("SELECT response_summary FROM iceberg_idempotency_key_meta").Scan(t.Context(), &summaries); len(summaries) == 0 {
-		t.Fatal("no records: ", err)
+		t.Fatalf("found no records: %v", err)
 	}
 	for _, text := range summaries {
 		var summary struct{ Z []byte }
@@ -121,7 +121,7 @@ func checkRecordsLack(t *testing.T, s server, secret string) {
 		}
 		copied, err := compression.Decompress(summary.Z, compression.MaxSize, func(int64) error { return nil })
 		if err != nil || strings.Contains(text+string(copied), secret) {
-			t.Errorf("%v: %s %s", err, text, copied)
+			t.Errorf("want a decodable record without the secret, got error %v and content %s %s", err, text, copied)
 		}
 	}
 }
@@ -137,7 +137,7 @@ func TestReplayWithCredentialsAfterPurge(t *testing.T) {
 	c.drop("owner", "/owner/tables/t?purgeRequested=true")
 	c.finishPurges()
 	if r := send(c.start().handler, "owner", "POST", "/v1/namespaces/owner/register", registration("t", metadata), key...); r.status != 200 {
-		t.Errorf("%d %s", r.status, r.text)
+		t.Errorf("register returned %d %s, want 200", r.status, r.text)
 	}
 
 	c.expect(200, "", "admin", "", `{"namespace":["next"]}`)

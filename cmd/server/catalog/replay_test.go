@@ -62,7 +62,7 @@ func TestReplays(t *testing.T) {
 		all := s.mutations()
 		for _, op := range generated.Operations {
 			if op.Idempotent != slices.ContainsFunc(all, func(c call) bool { return c.operation == op.ID && c.method == op.Method }) {
-				t.Errorf("%s accepts a key: %v; the test calls it: %v", op.ID, op.Idempotent, !op.Idempotent)
+				t.Errorf("%s: accepts a key = %v, but called by this test = %v", op.ID, op.Idempotent, !op.Idempotent)
 			}
 		}
 		for _, c := range all {
@@ -74,7 +74,7 @@ func TestReplays(t *testing.T) {
 			for range 2 {
 				again := s.do(c.method, c.path, c.body, key...)
 				if again.status != first.status || again.text != first.text || !again.replayed() || again.header.Get("ETag") != first.header.Get("ETag") {
-					t.Errorf("%s: first %d %v %s\nagain %d %v %s", c.operation,
+					t.Errorf("%s: first response %d %v %s\nretry %d %v %s\nwant a replay of the first", c.operation,
 						first.status, first.header, first.text, again.status, again.header, again.text)
 				}
 			}
@@ -123,12 +123,13 @@ func TestReadsIgnoreKeys(t *testing.T) {
 			for _, key := range [][]string{used, newKey(), {"Idempotency-Key", "no key"}, {"Idempotency-Key", ""}} {
 				r := s.do(c.method, c.path, "", key...)
 				if r.status != plain.status || r.text != plain.text || r.replayed() {
-					t.Errorf("%s with the key %q: %d %s, without %d %s", c.operation, key[1], r.status, r.text, plain.status, plain.text)
+					t.Errorf("%s with key %q returned %d %s, want %d %s as without a key",
+						c.operation, key[1], r.status, r.text, plain.status, plain.text)
 				}
 			}
 		}
 		if after := records(); after != before {
-			t.Errorf("%d records, %d before the reads", after, before)
+			t.Errorf("%d records after the reads, want %d", after, before)
 		}
 	})
 }
@@ -147,18 +148,18 @@ func TestConcurrentDuplicates(t *testing.T) {
 			first, executed := responses[0], 0
 			for _, r := range responses {
 				if r.status != first.status || r.text != first.text || r.status > 204 {
-					t.Errorf("%d %s and %d %s", first.status, first.text, r.status, r.text)
+					t.Errorf("duplicates returned %d %s and %d %s, want the same successful response", first.status, first.text, r.status, r.text)
 				}
 				if !r.replayed() {
 					executed++
 				}
 			}
 			if executed != 1 {
-				t.Errorf("%d executions", executed)
+				t.Errorf("the request was executed %d times, want 1", executed)
 			}
 		}
 		if files := s.metadataFiles(); len(files) != 3 {
-			t.Errorf("%d files: %q", len(files), files)
+			t.Errorf("got %d metadata files %q, want 3", len(files), files)
 		}
 	})
 }
@@ -192,10 +193,10 @@ func TestCredentials(t *testing.T) {
 			first := s.must(200, s.do("POST", tablesPath, body, key...))
 			again := s.must(200, s.do("POST", tablesPath, body, key...))
 			if one, two := first.secret(), again.secret(); one == "" || two == "" || one == two {
-				t.Errorf("%q, then %q", one, two)
+				t.Errorf("got credentials %q and then %q, want fresh ones for the replay", one, two)
 			}
 			if !again.replayed() || toJSON(again.body["metadata"]) != toJSON(first.body["metadata"]) {
-				t.Error(again.text)
+				t.Errorf("retry returned %s, want a replay with the same metadata", again.text)
 			}
 		}
 		for _, c := range []struct {
@@ -204,7 +205,7 @@ func TestCredentials(t *testing.T) {
 			want    bool
 		}{{tablePath("t"), wantCredentials, true}, {tablePath("t"), nil, false}, {tablePath("t") + "/credentials", nil, true}} {
 			if r := s.must(200, s.do("GET", c.path, "", c.headers...)); (r.secret() != "") != c.want {
-				t.Errorf("%s %v: %s", c.path, c.headers, r.text)
+				t.Errorf("GET %s with headers %v returned %s, want credentials = %v", c.path, c.headers, r.text, c.want)
 			}
 		}
 		if s.mode == runtime.ModeTransactional {
@@ -220,7 +221,7 @@ func TestWithoutCredentials(t *testing.T) {
 	s := start(t, catalog.Config{}).withNamespace()
 	s.must(200, s.createTable("t"))
 	if r := s.must(200, s.get(tablePath("t")+"/credentials")); r.text != `{"storage-credentials":[]}` {
-		t.Error(r.text)
+		t.Errorf("GET credentials returned %s, want an empty list", r.text)
 	}
 }
 
@@ -237,7 +238,7 @@ func TestCredentialsOfAnotherPrincipal(t *testing.T) {
 				allow: func(principal string, _ catalog.Access) (bool, error) { return allowed[principal], nil },
 			})
 			if r := send(handler, "alice", "POST", "/v1/namespaces", `{"namespace":["ns"]}`); r.status != 200 {
-				t.Fatal(r.text)
+				t.Fatalf("create namespace returned %s, want 200", r.text)
 			}
 			headers := append(newKey(), wantCredentials...)
 			for _, c := range []struct {
@@ -281,7 +282,7 @@ func TestReplayOfExpiredMetadata(t *testing.T) {
 			r := s.must(200, retry())
 			if !r.replayed() || r.metadataLocation() != now.metadataLocation() || r.header.Get("ETag") != now.header.Get("ETag") ||
 				toJSON(r.metadata()) != toJSON(now.metadata()) {
-				t.Errorf("%v %s", r.header, r.text)
+				t.Errorf("retry returned %v %s, want a replay with the current metadata and ETag", r.header, r.text)
 			}
 		}
 	})
@@ -325,7 +326,7 @@ func TestReplaysWithoutOldMetadata(t *testing.T) {
 		for name, send := range calls {
 			r := s.must(200, send(keys[name]))
 			if !r.replayed() || name != "plan" && !strings.Contains(r.text, `"later":"1"`) {
-				t.Errorf("%s: %v %s", name, r.header, r.text)
+				t.Errorf("%s: retry returned %v %s, want a replay with the current metadata", name, r.header, r.text)
 			}
 		}
 	})
@@ -343,7 +344,7 @@ func TestReplayWithoutTable(t *testing.T) {
 				"CommitStateUnknownException": s.do("POST", tablePath("t"), setProperty("a", "b"), commit...),
 			} {
 				if r.status != 500 || !strings.HasPrefix(r.message(), errorType+": This request was executed before and is not executed again") {
-					t.Errorf("%s: %d %s", when, r.status, r.text)
+					t.Errorf("%s: retry returned %d %s, want 500 %s saying that the request already ran", when, r.status, r.text, errorType)
 				}
 			}
 		}
@@ -404,7 +405,7 @@ func TestRecordsStaySmall(t *testing.T) {
 			perRecord := (s.query(size) - before) / manyCommits
 			t.Logf("%d bytes in a response, %d bytes in its record", len(first.text), perRecord)
 			if perRecord >= 1024 {
-				t.Errorf("a record has %d bytes", perRecord)
+				t.Errorf("a record takes %d bytes, want less than 1024", perRecord)
 			}
 			if again := s.do("POST", tablePath("t"), body, key...); !again.replayed() || again.text != first.text {
 				t.Errorf("the replay differs from the first response: %d and %d bytes", len(again.text), len(first.text))
@@ -413,7 +414,8 @@ func TestRecordsStaySmall(t *testing.T) {
 			snapshots, _ := refs["snapshots"].([]any)
 			log, _ := refs["snapshot-log"].([]any)
 			if len(snapshots) != 1 || len(log) != manySnapshots+manyCommits {
-				t.Errorf("refs has %d snapshots and a log of %d", len(snapshots), len(log))
+				t.Errorf("snapshots=refs returned %d snapshots and %d log entries, want 1 and %d",
+					len(snapshots), len(log), manySnapshots+manyCommits)
 			}
 		})
 	}

@@ -23,7 +23,7 @@ func TestReportForMissingTable(t *testing.T) {
 		later.expectWithoutCredentials(404, report, scanReport)
 		later.expectWithoutCredentials(200, "/owner/tables", newTable("next", stageCreate))
 		if count, err := c.config.DB.NewSelect().Table("iceberg_staged_names").Count(t.Context()); count != 1 {
-			t.Errorf("%d names remain: %v", count, err)
+			t.Errorf("%d staged names remain (error %v), want 1", count, err)
 		}
 	})
 }

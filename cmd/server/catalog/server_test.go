@@ -94,7 +94,7 @@ type panicDetector struct{ t testing.TB }
 
 func (d panicDetector) Write(line []byte) (int, error) {
 	if bytes.Contains(line, []byte(" stack=")) {
-		d.t.Errorf("a panic: %s", line)
+		d.t.Errorf("the server logged a panic: %s", line)
 	}
 	return len(line), nil
 }
@@ -261,7 +261,7 @@ func (s server) doWithoutDecoding(method, path, body string, headers ...string) 
 	s.t.Helper()
 	request, err := http.NewRequest(method, s.url, strings.NewReader(body))
 	if err != nil {
-		s.t.Fatalf("%v", err)
+		s.t.Fatalf("build the request: %v", err)
 	}
 	raw, query, _ := strings.Cut(path, "?")
 	request.URL.Opaque = "//" + request.URL.Host + raw
@@ -269,12 +269,12 @@ func (s server) doWithoutDecoding(method, path, body string, headers ...string) 
 	setHeaders(request, body, headers)
 	got, err := s.client.Do(request)
 	if err != nil {
-		s.t.Fatalf("%s %s: %v", method, path, err)
+		s.t.Fatalf("%s %s failed: %v", method, path, err)
 	}
 	defer got.Body.Close()
 	text, err := io.ReadAll(got.Body)
 	if err != nil || len(text) > 0 && !json.Valid(text) {
-		s.t.Fatalf("%s %s: %v, or not JSON: %s", method, path, err, text)
+		s.t.Fatalf("%s %s: want a JSON response, got error %v and body %s", method, path, err, text)
 	}
 	return response{status: got.StatusCode, header: got.Header, text: string(bytes.TrimSpace(text))}
 }
@@ -482,7 +482,7 @@ func (s server) metadataFiles() (found []string) {
 		return nil
 	})
 	if err != nil {
-		s.t.Fatalf("%v", err)
+		s.t.Fatalf("list metadata files: %v", err)
 	}
 	return found
 }
@@ -491,7 +491,7 @@ func (s server) metadataFiles() (found []string) {
 func (s server) query(sql string) (n int) {
 	s.t.Helper()
 	if err := s.db.NewRaw(sql).Scan(context.Background(), &n); err != nil {
-		s.t.Fatalf("%s: %v", sql, err)
+		s.t.Fatalf("query %s: %v", sql, err)
 	}
 	return n
 }

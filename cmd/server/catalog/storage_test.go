@@ -142,7 +142,7 @@ func TestStorageFailures(t *testing.T) {
 				r := s.mustBe(c.outcome, s.do("POST", request.path, request.body, key...))
 				if !strings.Contains(r.text, location) || strings.Contains(r.text, "secret") ||
 					(r.header.Get("Retry-After") != "") != (c.status == 503) {
-					t.Errorf("%s: %v %s", request.body, r.header, r.text)
+					t.Errorf("request %s returned %v %s, want the location, no secret, and Retry-After only on a 503", request.body, r.header, r.text)
 				}
 				bucket.fail(nil)
 				s.must(200, s.do("POST", request.path, request.body, key...))
@@ -163,11 +163,11 @@ func TestReplayWithoutStorage(t *testing.T) {
 		first := s.must(200, create())
 		bucket.fail(errUnreachable)
 		if r := s.must(503, create()); r.header.Get("Retry-After") == "" {
-			t.Errorf("%v %s", r.header, r.text)
+			t.Errorf("503 has headers %v and body %s, want Retry-After", r.header, r.text)
 		}
 		bucket.fail(nil)
 		if r := s.must(200, create()); r.text != first.text {
-			t.Errorf("%s, first %s", r.text, first.text)
+			t.Errorf("retry returned %s, want the first response %s", r.text, first.text)
 		}
 	})
 }
@@ -233,7 +233,7 @@ func startConfined(t *testing.T, log *testLog) (s server, more, outside string) 
 func checkOutside(t *testing.T, outside string) {
 	t.Helper()
 	if found, err := os.ReadDir(outside); err != nil || len(found) != 1 {
-		t.Errorf("the folder outside contains %v, %v", found, err)
+		t.Errorf("the outside directory contains %v, %v, want only its original file", found, err)
 	}
 }
 
@@ -253,7 +253,7 @@ func (s server) checkLocationRejected(t *testing.T, location, message string) {
 		"register view":          s.post("/v1/namespaces/ns/register-view", registration("x", location+"/m.metadata.json")),
 	} {
 		if r.status != 400 || !strings.Contains(r.message(), message) {
-			t.Errorf("%s at %s: %d %s; want %q", name, location, r.status, r.text, message)
+			t.Errorf("%s at %s returned %d %s, want 400 with %q", name, location, r.status, r.text, message)
 		}
 	}
 }
@@ -272,7 +272,7 @@ func TestLocationsOutside(t *testing.T) {
 	s.must(200, s.post(viewsPath, newView("x", `"location":"`+more+`/v"`)))
 	checkOutside(t, outside)
 	if log.String() != "" {
-		t.Errorf("the server logged %s", &log)
+		t.Errorf("unexpected log output: %s", &log)
 	}
 }
 
@@ -293,7 +293,7 @@ func TestInvalidLocations(t *testing.T) {
 	s.must(400, s.post(tablesPath, newTable("x", `"location":"gopher://x/y"`)))
 	s.must(400, s.post(tablePath("t"), setLocation("gopher://x/y")))
 	if log.String() != "" {
-		t.Errorf("the server logged %s", &log)
+		t.Errorf("unexpected log output: %s", &log)
 	}
 	for _, locations := range [][]string{{}, {"relative"}, {"/a/../b"}, {"s3:bucket"}} {
 		if _, err := catalog.New(newConfig(t, catalog.Config{Locations: locations}, "sqlite")); err == nil {
@@ -328,7 +328,7 @@ func TestPurge(t *testing.T) {
 		s.must(204, s.do("DELETE", tablePath("kept")+"?purgeRequested=false", "", newKey()...))
 		s.purge(t, "t")
 		if left := s.metadataFiles(); len(left) != 1 || left[0] != diskPath(kept) {
-			t.Errorf("left over: %q", left)
+			t.Errorf("remaining metadata files = %q, want only %s", left, kept)
 		}
 		if _, err := os.Stat(dir + "/other.txt"); err != nil {
 			t.Error(err)
@@ -348,7 +348,7 @@ func TestPurgeOutside(t *testing.T) {
 	s.purge(t, "t")
 	checkOutside(t, outside)
 	if left := s.metadataFiles(); len(left) != 0 || !strings.Contains(log.String(), "files=3 first="+file) {
-		t.Errorf("left over: %q; the log is %s", left, &log)
+		t.Errorf("remaining metadata files = %q, want none and a warning about the 3 kept files; log: %s", left, &log)
 	}
 }
 
@@ -367,7 +367,7 @@ func TestWarehouseBehindLink(t *testing.T) {
 	s.purge(t, "t")
 	s.warehouse = home + "/w"
 	if left := s.metadataFiles(); len(left) != 0 {
-		t.Errorf("left over: %q", left)
+		t.Errorf("remaining metadata files = %q, want none", left)
 	}
 }
 
@@ -409,7 +409,7 @@ func TestFilesOfOtherTablesAreKept(t *testing.T) {
 		l.purge(t, "thief")
 		for _, file := range files {
 			if _, err := os.Stat(diskPath(file)); err != nil {
-				t.Fatalf("%s: %v", c.name, err)
+				t.Fatalf("%s: the other table's file is gone: %v", c.name, err)
 			}
 		}
 	}
@@ -443,7 +443,7 @@ func TestFilesOfOtherTablesAreNotShown(t *testing.T) {
 		t.Helper()
 		r := send(handler, principal, "POST", "/v1/namespaces"+path, body)
 		if r.status != 200 {
-			t.Fatalf("%d %s", r.status, r.text)
+			t.Fatalf("POST %s returned %d %s, want 200", path, r.status, r.text)
 		}
 		return r
 	}
@@ -477,7 +477,7 @@ func TestFilesOfOtherTablesAreNotShown(t *testing.T) {
 			}
 			r := send(handler, who, "POST", "/v1/namespaces/"+who+c.path, c.body)
 			if r.status != want || want == 403 && strings.Contains(r.text, "owner.t") {
-				t.Errorf("%s, %s: %d %s, not %d", who, c.name, r.status, r.text, want)
+				t.Errorf("%s, %s: got %d %s, want %d without the other table's name in a 403", who, c.name, r.status, r.text, want)
 			}
 		}
 	}
@@ -486,6 +486,6 @@ func TestFilesOfOtherTablesAreNotShown(t *testing.T) {
 	post("new", "/new/tables", newTable("t"))
 	post("new", "/new/tables/s", creationOf(post("new", "/new/tables", newTable("s", `"stage-create":true`))))
 	if r := send(handler, "owner", "GET", "/v1/namespaces/owner/tables/t", ""); r.status != 200 {
-		t.Error(r.text)
+		t.Errorf("the owner's load returned %s, want 200", r.text)
 	}
 }

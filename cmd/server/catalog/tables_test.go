@@ -19,16 +19,16 @@ func TestTableLifecycle(t *testing.T) {
 	onAllDatabases(t, modes, func(t *testing.T, s server) {
 		created := s.must(200, s.createTable("t", newKey()...))
 		if created.metadataLocation() == "" || created.header.Get("ETag") == "" {
-			t.Errorf("%v %s", created.header, created.text)
+			t.Errorf("create returned %v %s, want a metadata location and an ETag", created.header, created.text)
 		}
 		loaded := s.must(200, s.get(tablePath("t")))
 		if loaded.text != created.text || loaded.header.Get("ETag") != created.header.Get("ETag") {
-			t.Errorf("loaded %s, created %s", loaded.text, created.text)
+			t.Errorf("load returned %s, want the body and ETag of the create: %s", loaded.text, created.text)
 		}
 		updated := s.must(200, s.do("POST", tablePath("t"), setProperty("a", "b"), newKey()...))
 		location := updated.metadataLocation()
 		if location == created.metadataLocation() || updated.properties()["a"] != "b" || updated.metadata()["table-uuid"] != created.metadata()["table-uuid"] {
-			t.Errorf("updated: %s", updated.text)
+			t.Errorf("update returned %s, want a new metadata location, property a=b and the same UUID", updated.text)
 		}
 		if unchanged := s.must(200, s.do("POST", tablePath("t"), update(), newKey()...)); unchanged.metadataLocation() != location {
 			t.Errorf("a commit without changes wrote %s", unchanged.metadataLocation())
@@ -40,11 +40,11 @@ func TestTableLifecycle(t *testing.T) {
 		registered := s.must(200, s.do("POST", "/v1/namespaces/ns/register", registration("t", location), newKey()...))
 		for _, r := range []response{renamed, unregistered, registered} {
 			if r.metadataLocation() != location {
-				t.Errorf("got %s; want the metadata %s", r.text, location)
+				t.Errorf("got %s, want metadata location %s", r.text, location)
 			}
 		}
 		if registered.header.Get("ETag") != renamed.header.Get("ETag") {
-			t.Errorf("registered: %v", registered.header)
+			t.Errorf("register returned headers %v, want the renamed table's ETag", registered.header)
 		}
 		s.must(204, s.do("DELETE", tablePath("t"), "", newKey()...))
 		s.must(404, s.do("DELETE", tablePath("t"), "", newKey()...))
@@ -77,11 +77,11 @@ func TestConflictingCommits(t *testing.T) {
 			case r.status == 200:
 				applied++
 			case r.status != 409 || !strings.HasPrefix(r.message(), "CommitFailedException: Requirement failed: branch main was created concurrently"):
-				t.Errorf("%d %s", r.status, r.text)
+				t.Errorf("conflicting commit returned %d %s, want 409 CommitFailedException", r.status, r.text)
 			}
 		}
 		if files := s.metadataFiles(); applied != 1 || len(files) != 2 {
-			t.Errorf("%d commits were applied; the files are %q", applied, files)
+			t.Errorf("%d commits were applied, leaving files %q; want 1 commit and 2 files", applied, files)
 		}
 	})
 }
@@ -110,7 +110,8 @@ func TestCommitsAfterConflicts(t *testing.T) {
 	snapshots, _ := metadata["snapshots"].([]any)
 	log, _ := metadata["snapshot-log"].([]any)
 	if len(snapshots) != clients+1 || len(log) != clients+1 || metadata["last-sequence-number"] != float64(clients+1) {
-		t.Errorf("%d snapshots, %d in the log, last sequence number %v", len(snapshots), len(log), metadata["last-sequence-number"])
+		t.Errorf("got %d snapshots, %d log entries and last sequence number %v, want %d for each",
+			len(snapshots), len(log), metadata["last-sequence-number"], clients+1)
 	}
 }
 
@@ -128,7 +129,7 @@ func TestCompatibleCommits(t *testing.T) {
 			s.must(200, r)
 		}
 		if diff := cmp.Diff(want, s.get(tablePath("t")).properties()); diff != "" {
-			t.Errorf("the properties (-want +got):\n%s", diff)
+			t.Errorf("properties differ (-want +got):\n%s", diff)
 		}
 	})
 }
@@ -147,7 +148,7 @@ func TestConcurrentCreates(t *testing.T) {
 			count[r.status]++
 		}
 		if count[200] != 1 || count[409] != 9 || len(s.metadataFiles()) != 1 {
-			t.Errorf("%v, files %q", count, s.metadataFiles())
+			t.Errorf("got statuses %v and files %q, want one 200, nine 409s and one file", count, s.metadataFiles())
 		}
 		for i := range 5 {
 			namespace := namespacePath(fmt.Sprint("n", i))
@@ -160,7 +161,8 @@ func TestConcurrentCreates(t *testing.T) {
 			})
 			created, dropped, exists := responses[0].status, responses[1].status, s.get(namespace+"/tables/t").status == 200
 			if !(created == 200 && dropped == 409 && exists) && !(created == 404 && dropped == 204 && !exists) {
-				t.Errorf("create %d %s, drop %d %s, table exists: %v", created, responses[0].text, dropped, responses[1].text, exists)
+				t.Errorf("create returned %d %s, drop returned %d %s, table exists = %v; want exactly one of them to succeed",
+					created, responses[0].text, dropped, responses[1].text, exists)
 			}
 		}
 	})
@@ -176,7 +178,7 @@ func TestTransaction(t *testing.T) {
 		for range 2 {
 			r := s.must(409, s.commitTransaction([]string{tableChange("t1", setProperty("a", "b")), tableChange("t2", stale)}, key...))
 			if r.message() != "CommitFailedException: Requirement failed: current schema changed: expected id 7 != 0" {
-				t.Error(r.text)
+				t.Errorf("transaction returned %s, want a failed schema requirement", r.text)
 			}
 		}
 		if now := s.get(tablePath("t1")); now.text != before.text || len(s.metadataFiles()) != 2 {
@@ -190,10 +192,10 @@ func TestTransaction(t *testing.T) {
 		s.must(200, s.get(tablePath("n")))
 		r := s.must(409, s.commitTransaction([]string{tableChange("t1", setProperty("a", "c")), tableChange("n", late)}, newKey()...))
 		if !strings.HasPrefix(r.message(), "CommitFailedException: Requirement failed: table already exists") {
-			t.Error(r.text)
+			t.Errorf(`transaction returned %s, want "table already exists"`, r.text)
 		}
 		if now := s.get(tablePath("t1")); now.properties()["a"] != "b" {
-			t.Error(now.text)
+			t.Errorf("load t1 returned %s, want property a=b", now.text)
 		}
 		unknown := `{"requirements":[{"type":"unknown"}],"updates":[]}`
 		for _, c := range []struct {
@@ -266,24 +268,24 @@ func TestStagedCreate(t *testing.T) {
 		key, body := newKey(), newTable("n", `"stage-create":true`)
 		staged := s.must(200, s.do("POST", tablesPath, body, key...))
 		if staged.metadataLocation() != "" || staged.header.Get("ETag") != "" || len(s.metadataFiles()) != 0 {
-			t.Errorf("%v %s", staged.header, staged.text)
+			t.Errorf("staged create returned %v %s, want no metadata location, ETag or file", staged.header, staged.text)
 		}
 		s.must(404, s.get(tablePath("n")))
 		// Before the commit, clients write manifests and report metrics.
 		dir, _ := staged.metadata()["location"].(string)
 		if info, err := os.Stat(diskPath(dir) + "/metadata"); err != nil || !info.IsDir() {
-			t.Errorf("the folder for manifests is missing: %v", err)
+			t.Errorf("the directory for manifests is missing: %v", err)
 		}
 		s.must(204, s.post(tablePath("n")+"/metrics", scanReport))
 		if s.mode != "" {
 			if again := s.must(200, s.do("POST", tablesPath, body, key...)); again.text != staged.text {
-				t.Errorf("replayed %s, first %s", again.text, staged.text)
+				t.Errorf("retry returned %s, want the first response %s", again.text, staged.text)
 			}
 		}
 		other := s.must(200, s.do("POST", tablesPath, body, newKey()...))
 		created := s.must(200, s.do("POST", tablePath("n"), creationOf(staged), newKey()...))
 		if created.metadataLocation() == "" || created.metadata()["table-uuid"] != staged.metadata()["table-uuid"] {
-			t.Error(created.text)
+			t.Errorf("commit of the staged table returned %s, want a metadata location and the staged UUID", created.text)
 		}
 		s.must(409, s.post(tablesPath, body))
 		if again := s.must(200, s.do("POST", tablePath("n"), creationOf(staged), newKey()...)); again.metadataLocation() != created.metadataLocation() {
@@ -291,7 +293,7 @@ func TestStagedCreate(t *testing.T) {
 		}
 		r := s.must(409, s.do("POST", tablePath("n"), creationOf(other), newKey()...))
 		if !strings.HasPrefix(r.message(), "CommitFailedException: Requirement failed: table already exists") {
-			t.Error(r.text)
+			t.Errorf(`commit returned %s, want "table already exists"`, r.text)
 		}
 	})
 }
@@ -310,13 +312,13 @@ func TestConditionalLoad(t *testing.T) {
 	refs := s.must(200, s.get(tablePath("t")+"?snapshots=refs"))
 	tag := all.header.Get("ETag")
 	if tag == "" || tag == refs.header.Get("ETag") || all.metadataLocation() != refs.metadataLocation() {
-		t.Fatalf("%v, %v", all.header, refs.header)
+		t.Fatalf("headers are %v for all snapshots and %v for refs, want different ETags for the same metadata location", all.header, refs.header)
 	}
 	for given, status := range map[string]int{
 		tag: 304, "W/" + tag: 304, `"x", ` + tag: 304, "*": 304, `"x"`: 200, refs.header.Get("ETag"): 200,
 	} {
 		if r := s.do("GET", tablePath("t"), "", "If-None-Match", given); r.status != status || status == 304 && r.text != "" {
-			t.Errorf("%s: %d", given, r.status)
+			t.Errorf("load with If-None-Match %s returned %d, want %d (with no body if 304)", given, r.status, status)
 		}
 	}
 	s.must(400, s.get(tablePath("t")+"?snapshots=some"))
@@ -332,7 +334,7 @@ func TestConditionalLoad(t *testing.T) {
 		}
 		r := s.must(404, s.do("GET", tablePath("t"), "", append(headers, "X-Client-Version", "Apache Iceberg 1.11.0 (commit 1)")...))
 		if r.message() != "NotFoundException: Failed to open input stream for file: "+changed.metadataLocation() {
-			t.Error(r.text)
+			t.Errorf("got %s, want NotFoundException for the missing metadata file", r.text)
 		}
 	}
 }
@@ -352,7 +354,7 @@ func TestLoadDuringCommits(t *testing.T) {
 			for {
 				r := s.get(tablePath("t"))
 				if n, err := strconv.Atoi(fmt.Sprint(r.properties()["n"])); err != nil || n < atLeast {
-					t.Errorf("%d %s after %d commits", r.status, r.text, atLeast)
+					t.Errorf("load returned stale metadata %d %s after %d commits", r.status, r.text, atLeast)
 				}
 				select {
 				case <-stop:
@@ -401,13 +403,13 @@ func TestCommitLimits(t *testing.T) {
 			t.Errorf("%s: got %s; want %s", c.path, refused.message(), c.message)
 		}
 		if accepted := s.post(c.path, c.accepted); accepted.status >= 300 {
-			t.Errorf("%s: %d %s", c.path, accepted.status, accepted.text)
+			t.Errorf("POST %s within the limit returned %d %s, want success", c.path, accepted.status, accepted.text)
 		}
 	}
 	s = start(t, catalog.Config{}).withNamespace()
 	s.must(200, s.createTable("t"))
 	many := strings.Split(strings.Repeat(tableChange("t", update())+"\n", 1001), "\n")[:1001]
 	if r := s.must(400, s.commitTransaction(many)); !strings.Contains(r.message(), "has 1001 elements") {
-		t.Error(r.text)
+		t.Errorf(`oversized transaction returned %s, want "has 1001 elements"`, r.text)
 	}
 }

@@ -56,10 +56,10 @@ func TestTransactionWinsAgainstABusyWriter(t *testing.T) {
 				for _, name := range names {
 					got := send(other, "", "GET", tablePath(name), "").properties()
 					if got["p"] != "first"+name {
-						t.Errorf("%s lacks the transaction: %v", name, got)
+						t.Errorf("%s lacks the transaction's change: %v", name, got)
 					}
 					if name == "t01" && got["rival"] != fmt.Sprint(otherCommits.Load()) {
-						t.Errorf("the rival's last commit is lost: %v", got)
+						t.Errorf("the concurrent writer's last commit was lost: %v", got)
 					}
 				}
 			})
@@ -89,7 +89,7 @@ func TestTransactionNoticesThatATableIsGone(t *testing.T) {
 				changes := tableChange("a", setProperty("p", "1")) + "," + tableChange("b", setProperty("p", "1"))
 				r := send(n, "", "POST", "/v1/transactions/commit", `{"table-changes":[`+changes+`]}`)
 				if got := send(n, "", "GET", tablePath("a"), "").properties(); r.status != 404 || got["p"] == "1" {
-					t.Errorf("status %d, and the other table has %v", r.status, got)
+					t.Errorf("transaction returned %d and the other table has %v, want 404 and no change", r.status, got)
 				}
 			})
 		}
@@ -122,7 +122,7 @@ func TestWaitsOfATransactionDoNotGrowWithItsTables(t *testing.T) {
 		}
 		few := measure(names[:2])
 		if many := measure(names); many != few {
-			t.Errorf("2 tables need %s, but 20 tables need %s", few, many)
+			t.Errorf("2 tables need %s, but 20 tables need %s; want the same", few, many)
 		}
 	})
 }

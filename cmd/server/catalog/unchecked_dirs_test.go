@@ -61,13 +61,13 @@ func testUncheckedDirs(t *testing.T, upgrade func(c tenants)) {
 			for name := range refused {
 				c.expect(200, "", "stranger", "/stranger/tables/"+name, "")
 				if got := c.expect(200, "write", "stranger", "/stranger/tables/"+name+"/credentials", "").prefixes(w); !strings.HasPrefix(got, "/stranger/"+name) {
-					t.Errorf("%s has credentials for %s", name, got)
+					t.Errorf("credentials for %s cover %s, want its own directory first", name, got)
 				}
 				c.expect(200, "", "stranger", "/stranger/tables/"+name, setProperty("a", newKey()[1]))
 			}
 			for name, dir := range map[string]string{"empty": "/empty", "without_files": "/used", "with_files": "/used"} {
 				if got := c.expect(200, "write", "stranger", "/stranger/tables/"+name, "").prefixes(w); !slices.Contains(strings.Fields(got), dir) {
-					t.Errorf("%s has credentials for %s", name, got)
+					t.Errorf("credentials for %s cover %s, want %s among them", name, got, dir)
 				}
 			}
 			listed, err := c.catalog.CheckFolders(t.Context())
@@ -75,11 +75,11 @@ func testUncheckedDirs(t *testing.T, upgrade func(c tenants)) {
 			for _, dir := range listed {
 				_, name, _ := strings.Cut(dir.Owner, ".")
 				if want, ok := refused[name]; !ok || dir.Location != w+want || len(listed) != len(refused)+1 {
-					t.Errorf("%d folders are listed, among them %+v", len(listed), dir)
+					t.Errorf("CheckFolders listed %d directories, including %+v; want only the rejected ones", len(listed), dir)
 				}
 			}
 			if len(listed) == 0 {
-				t.Error("no folder is listed")
+				t.Error("CheckFolders listed no directory")
 			}
 		}
 
@@ -121,16 +121,16 @@ func TestClaimsOfRelease04(t *testing.T) {
 
 		listed, err := trusting.catalog.CheckFolders(t.Context()) // "server migrate" issues no credentials
 		if c.check(err); len(listed) != 3 {
-			t.Errorf("the list is %+v", listed)
+			t.Errorf("CheckFolders = %+v, want 3 directories", listed)
 		}
 		c.expect(200, "write", "owner", "/owner/tables/pay", "")
 		if got := c.expect(200, "write", "owner", "/owner/tables/b", "").prefixes(w); got != "/shared /shared/b" {
-			t.Errorf("b has credentials for %s", got)
+			t.Errorf("credentials for b cover %s, want /shared /shared/b", got)
 		}
 		c.expect(200, "", "stranger", "/stranger/tables/archive", "")
 		c.expect(403, "", "stranger", "/stranger/register", registration("dropped", dropped))
 		if n := c.countClaims("purpose = 'data' AND check_result = ''"); n != 0 {
-			t.Errorf("%d claims would be checked again", n)
+			t.Errorf("%d claims would be checked again, want 0", n)
 		}
 
 		// A node of 0.4 keeps a refused claim if it drops the table.
@@ -162,7 +162,7 @@ func TestRequestsBeforeCheck(t *testing.T) {
 			expectUncovered := func() {
 				t.Helper()
 				if c.covers("stranger", "t", w+"/archive") {
-					t.Fatal("the credentials reach the dropped table")
+					t.Fatal("the credentials cover the dropped table's directory")
 				}
 			}
 			expectUncovered()
@@ -210,7 +210,7 @@ func TestDropBeforeCheck(t *testing.T) {
 			c = c.start()
 			drop := func() response { return send(c.handler, "owner", "DELETE", "/v1/namespaces/owner/tables/t", "") }
 			if r := drop(); r.status != 503 || r.header.Get("Retry-After") == "" {
-				t.Fatalf("got %d %s", r.status, r.text)
+				t.Fatalf("drop returned %d %s, want 503 with Retry-After", r.status, r.text)
 			}
 			c.runUntil(func() bool { return drop().status == 204 })
 			c.expect(200, "write", "owner", "/owner/tables", newTable("t", withProperty("write.data.path", dir)))
@@ -249,12 +249,12 @@ func TestCheckWithUnavailableMetadata(t *testing.T) {
 				c.check(c.catalog.RecordFolders(t.Context()))
 			}
 			if !c.covers("stranger", "own", w+"/own") || c.covers("stranger", "common", w+"/common") {
-				t.Error("the credentials must cover the first folder, and not the second one")
+				t.Error("want credentials that cover /own but not /common")
 			}
 			c.bucket.onOpen.Store(nil)
 			c.check(c.catalog.RecordFolders(t.Context()))
 			if n := c.countClaims("check_result = 'refused'"); n != 2 {
-				t.Errorf("the common folder is refused for %d tables", n)
+				t.Errorf("the shared directory was rejected for %d tables, want 2", n)
 			}
 		})
 	}
@@ -271,7 +271,7 @@ func TestCredentialsWhileListingIsDenied(t *testing.T) {
 	c.runUntil(func() bool {
 		for _, path := range []string{"/owner/tables/t", "/owner/tables/t/credentials"} {
 			if r := c.expect(503, "", "owner", path, ""); r.header.Get("Retry-After") == "" {
-				t.Errorf("%s: the headers are %v", path, r.header)
+				t.Errorf("%s: 503 has headers %v, want Retry-After", path, r.header)
 			}
 		}
 		return strings.Contains(log.String(), "allow the server to list")
@@ -303,10 +303,10 @@ func TestCheckWithFailingFolders(t *testing.T) {
 	}
 	c.bucket.onList.Store(new(func(root string) error { return map[bool]error{true: errUnreachable}[strings.Contains(root, "/fails")] }))
 	if _, err := c.catalog.CheckFolders(t.Context()); err == nil || !strings.Contains(err.Error(), "/data/fails") {
-		t.Errorf("the error is %v", err)
+		t.Errorf("CheckFolders = %v, want an error that names /data/fails", err)
 	}
 	if n := c.countClaims("purpose = 'data' AND check_result = 'passed'"); n != 3 {
-		t.Errorf("%d folders have passed", n)
+		t.Errorf("%d directories passed the check, want 3", n)
 	}
 }
 
@@ -356,6 +356,7 @@ func TestCostOfSharedFolderCheck(t *testing.T) {
 	c.config.DB = c.config.DB.WithQueryHook(cost)
 	c.check(c.start().catalog.RecordFolders(t.Context()))
 	if n := c.countClaims("purpose = 'data' AND check_result = 'passed'"); n != count || listings.Load() != 1 || cost.rows.Load() > 10*count {
-		t.Errorf("%d claims have passed after %d listings and %d rows", n, listings.Load(), cost.rows.Load())
+		t.Errorf("%d claims passed after %d listings and %d rows, want %d after 1 listing and at most %d rows",
+			n, listings.Load(), cost.rows.Load(), count, 10*count)
 	}
 }

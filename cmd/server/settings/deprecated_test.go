@@ -37,7 +37,7 @@ func TestDeprecatedSettingsAndWarnings(t *testing.T) {
 		warnings := strings.Join(s.Warnings(), "\n")
 		if s.Limits.Body != test.body || s.Limits.LargeBody != test.largeBody ||
 			!strings.Contains(warnings, test.warning) || (warnings == "") != (test.warning == "") {
-			t.Errorf("%+v: got %+v and the warnings %q", test, s.Limits, warnings)
+			t.Errorf("%+v: got limits %+v and warnings %q, want those of the test case", test, s.Limits, warnings)
 		}
 		if help := flags.FlagUsages(); strings.Contains(help, "max-request-body") || strings.Contains(help, "when-full") {
 			t.Fatal("the help shows a deprecated flag")

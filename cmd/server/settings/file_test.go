@@ -22,12 +22,12 @@ catalog:
 true True FALSE yes 2026-01-02 2026-01-02T03:04:05Z`) {
 		s, err := load(t, strings.ReplaceAll(file, "TEXT", text), nil, nil)
 		if err != nil {
-			t.Fatalf("%s: %v", text, err)
+			t.Fatalf("load with value %s: %v", text, err)
 		}
 		c, v := s.Catalog, s.Storage.Vending
 		got := []string{s.Auth.GroupsClaim, c.SQL.Password, c.SQL.User, c.Warehouses[0], c.Warehouses[1], c.IO["a"], c.IO["b"], c.IO["d"], v.Role, v.ExternalID}
 		if !slices.Equal(got, slices.Repeat([]string{text}, len(got))) || c.IO[text] != "c" || !slices.Equal(s.Auth.AcceptedAudiences(), []string{text, text, "b"}) {
-			t.Errorf("%s became %q, %q and %q", text, got, c.IO, s.Auth.AcceptedAudiences())
+			t.Errorf("%s was loaded as %q, %q and %q, want it unchanged", text, got, c.IO, s.Auth.AcceptedAudiences())
 		}
 	}
 }
@@ -45,7 +45,7 @@ func TestSpellingsOfNumbersAndBooleans(t *testing.T) {
 	t.Parallel()
 	s := mustLoad(t, "idempotency: {enabled: True, max-entries: 20_000, max-bytes: 0x100}\ncatalog.io: {adls.auth.managed-identity.enabled: True}", nil, nil)
 	if i := s.Idempotency; !i.Enabled || i.MaxEntries != 20000 || i.MaxBytes != 256 || s.Catalog.IO["adls.auth.managed-identity.enabled"] != "true" {
-		t.Errorf("%+v", s)
+		t.Errorf(`settings = %+v, want idempotency enabled, 20000 entries, 256 bytes and managed identity "true"`, s)
 	}
 }
 
@@ -67,7 +67,7 @@ func TestInvalidEncryptionAndDelay(t *testing.T) {
 		"shutdown-delay=P":      "from PT0S",
 	} {
 		if _, err := load(t, "", nil, []string{"--" + flag}); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "s3cr3t") {
-			t.Errorf("%s: %v", flag, err)
+			t.Errorf("load with --%s = %v, want an error containing %q without the secret", flag, err, want)
 		}
 	}
 }

@@ -56,7 +56,7 @@ func TestDefaults(t *testing.T) {
 		"limits":             s.Limits == limits.Limits{}.WithDefaults(),
 	} {
 		if !ok {
-			t.Errorf("%s has another default: %+v", what, s)
+			t.Errorf("%s has the wrong default: %+v", what, s)
 		}
 	}
 }
@@ -70,7 +70,7 @@ func TestPrecedence(t *testing.T) {
 		t.Fatal(err)
 	}
 	if s.Listen != "127.0.0.1:3" || s.Idempotency.KeyLifetime != 2*time.Minute || s.Idempotency.Lease != time.Second {
-		t.Errorf("%+v", s)
+		t.Errorf("settings = %+v, want listen 127.0.0.1:3, key lifetime 2m and lease 1s", s)
 	}
 }
 
@@ -113,7 +113,7 @@ func TestSources(t *testing.T) {
 			text = "/a,s3://b"
 		}
 		if !ok {
-			t.Fatalf("no value for %s, which is %q", key.Name, key.ValueFormat())
+			t.Fatalf("the test has no value for %s, whose format is %q", key.Name, key.ValueFormat())
 		}
 		var environ, args, file []string
 		for _, set := range append([]string{key.Name + "=" + text}, companions[key.Name]...) {
@@ -236,7 +236,7 @@ func TestInvalidSettings(t *testing.T) {
 			t.Parallel()
 			_, err := load(t, c.file, c.environ, c.args)
 			if err == nil {
-				t.Fatal("accepted")
+				t.Fatal("load succeeded, want an error")
 			}
 			for _, part := range c.want {
 				if !strings.Contains(err.Error(), part) {
@@ -285,7 +285,7 @@ func TestRelativePaths(t *testing.T) {
 		t.Fatal(err)
 	}
 	if s, err := load(t, "{}", environ, args); err != nil || s.TLS.Cert != working+"/c.pem" || s.DataFolder != working+"/data" {
-		t.Errorf("%+v, %v", s, err)
+		t.Errorf("load = %+v, %v, want paths relative to the working directory", s, err)
 	}
 }
 
@@ -293,7 +293,7 @@ func TestUnreadableFile(t *testing.T) {
 	t.Parallel()
 	for _, path := range []string{filepath.Join(t.TempDir(), "none.yaml"), t.TempDir()} {
 		if _, err := settings.Load(settings.Sources{File: path}); err == nil || !strings.Contains(err.Error(), path) {
-			t.Errorf("%s: %v", path, err)
+			t.Errorf("Load(%q) = %v, want an error that names the file", path, err)
 		}
 	}
 }

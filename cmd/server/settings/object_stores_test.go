@@ -23,7 +23,7 @@ func TestWarningsAboutS3(t *testing.T) {
 		s.Catalog.IO = map[string]string{c.name: c.value}
 		got := strings.Join(s.Warnings(), "\n")
 		if strings.Contains(got, c.name) != c.warns || strings.Contains(got, c.value) {
-			t.Errorf("%s=%s: warnings %q", c.name, c.value, got)
+			t.Errorf("%s=%s: warnings = %q, want a warning = %v, never with the value", c.name, c.value, got, c.warns)
 		}
 	}
 }

@@ -37,11 +37,11 @@ func TestSecretsAreMasked(t *testing.T) {
 	}
 	printed := show(t, mustLoad(t, "", []string{"ONCEBERG_CATALOG_DSN=mysql://h/d", "ONCEBERG_CATALOG_PASSWORD=s3cr3t"}, nil))
 	if strings.Contains(printed, password) || !strings.Contains(printed, "password: xxxxx #") {
-		t.Error(printed)
+		t.Errorf("want a masked password, got:\n%s", printed)
 	}
 	printed = show(t, mustLoad(t, "", nil, []string{"--tracing.otlp-endpoint=https://me:s3cr3t@traces/x?k=s3cr3t"}))
 	if strings.Contains(printed, password) {
-		t.Error(printed)
+		t.Errorf("the printed settings contain the password:\n%s", printed)
 	}
 }
 
@@ -58,7 +58,7 @@ func TestSecretsAreNotInErrors(t *testing.T) {
 		"catalog.password: *s3cr3t", "catalog.password: !!int s3cr3t",
 	} {
 		if _, err := load(t, file, nil, nil); err == nil || strings.Contains(err.Error(), password) {
-			t.Errorf("%q: %v", file, err)
+			t.Errorf("load(%q) = %v, want an error without the password", file, err)
 		}
 	}
 }
@@ -85,7 +85,7 @@ func TestRefusedSecretsAreNotQuoted(t *testing.T) {
 				"flag": func() error { _, err := load(t, "", nil, []string{"--" + key + "=" + value}); return err },
 			} {
 				if err := refuse(); err == nil || strings.Contains(err.Error(), password) || !strings.Contains(err.Error(), key) {
-					t.Errorf("%s of %q in a %s: %v", key, value, place, err)
+					t.Errorf("%s set to %q in a %s: got error %v, want one that names the setting but not the secret", key, value, place, err)
 				}
 			}
 		}
@@ -106,10 +106,10 @@ func TestPrintedSettingsCanBeRead(t *testing.T) {
 	printed := show(t, first)
 	second := mustLoad(t, printed, nil, nil)
 	if again := show(t, second); withoutOrigins(again) != withoutOrigins(printed) {
-		t.Errorf("read again it prints\n%s\ninstead of\n%s", again, printed)
+		t.Errorf("after reloading, the settings print as\n%s\nwant\n%s", again, printed)
 	}
 	if second.TLS.Cert != "/x\ny" || second.TLS.Key != "/ # k" || second.Idempotency.SQL.User != "true" {
-		t.Errorf("%+v", second)
+		t.Errorf("reloaded settings = %+v, want the special characters preserved", second)
 	}
 	if !strings.Contains(printed, "log:\n  level: debug # --log.level\n  format: text\n") {
 		t.Errorf("unexpected format:\n%s", printed)

@@ -22,13 +22,13 @@ func TestPropertiesWithCommas(t *testing.T) {
 			args = []string{"--catalog.io=" + c.flag}
 		}
 		if got := mustLoad(t, c.file, nil, args).Catalog.IO; !maps.Equal(got, map[string]string{"secret": c.want, "s3.region": "eu"}) {
-			t.Errorf("%s%s: %q", c.file, c.flag, got)
+			t.Errorf("%s%s: catalog.io = %q, want secret=%q and s3.region=eu", c.file, c.flag, got, c.want)
 		}
 	}
 	for _, text := range []string{"'a=s3cr3t,'", "'a=s3cr3t,s3.region'", "'a=s3cr3t,s3.region:eu'", `'{"a":"s3cr3t"'`, "{s3: {key: s3cr3t}}", "{a: }"} {
 		_, err := load(t, "catalog.io: "+text, nil, nil)
 		if err == nil || !strings.Contains(err.Error(), "catalog.io") || strings.Contains(err.Error(), "s3cr3t") {
-			t.Errorf("%s: %v", text, err)
+			t.Errorf("load with %s = %v, want an error that names catalog.io but not the secret", text, err)
 		}
 	}
 }

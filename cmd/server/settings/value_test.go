@@ -20,7 +20,7 @@ func TestDurations(t *testing.T) {
 	} {
 		s, err := load(t, "", nil, []string{"--idempotency.key-lifetime", text})
 		if err != nil || s.Idempotency.KeyLifetime != want {
-			t.Errorf("%s: %v", text, err)
+			t.Errorf("load with duration %s: got error %v, want a lifetime of %v", text, err, want)
 		}
 	}
 	for _, text := range []string{
@@ -29,7 +29,7 @@ func TestDurations(t *testing.T) {
 	} {
 		if _, err := load(t, "", nil, []string{"--idempotency.key-lifetime", text}); err == nil ||
 			!strings.Contains(err.Error(), strconv.Quote(text)) {
-			t.Errorf("%q: %v", text, err)
+			t.Errorf("load with duration %q = %v, want an error that quotes it", text, err)
 		}
 	}
 }
@@ -42,7 +42,7 @@ func TestDurationsRoundTrip(t *testing.T) {
 		s, err := load(t, "", nil, []string{"--idempotency.key-lifetime", runtime.FormatDuration(d)})
 		// The conversion uses floating point.
 		if err != nil || (s.Idempotency.KeyLifetime-d).Abs() > time.Microsecond {
-			rt.Fatalf("%v: %v, %v", d, s, err)
+			rt.Fatalf("load with duration %v = %v, %v, want the same duration", d, s, err)
 		}
 	})
 }
@@ -54,12 +54,12 @@ func TestSizes(t *testing.T) {
 	} {
 		s, err := load(t, "", nil, []string{"--limits.body", text})
 		if err != nil || s.Limits.Body != want {
-			t.Errorf("%s: %v", text, err)
+			t.Errorf("load with size %s: got error %v, want a limit of %v", text, err, want)
 		}
 	}
 	for _, text := range []string{"", "0", "-1", "1.5 MiB", "MiB", "1 mib", "1 MB", "1 MiBs", "2 GiB", "1073741825", "16 MiB ", "9223372036854775807 KiB"} {
 		if _, err := load(t, "", nil, []string{"--limits.body", text}); err == nil {
-			t.Errorf("%q was accepted", text)
+			t.Errorf("load with size %q succeeded, want an error", text)
 		}
 	}
 }

@@ -27,7 +27,7 @@ func TestErrorsNameInvisibleCharacters(t *testing.T) {
 		_, ofRules := auth.ParseRules([]byte(content))
 		for _, err := range []error{ofSettings, ofRules} {
 			if err == nil || !strings.Contains(err.Error(), want) {
-				t.Errorf("%q: %v", content, err)
+				t.Errorf("load(%q) = %v, want an error containing %q", content, err, want)
 			}
 		}
 	}

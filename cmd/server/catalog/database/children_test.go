@@ -88,7 +88,8 @@ func TestChildrenSkipsDescendants(t *testing.T) {
 		counter.rows = 0
 		got, err := d.Read().Children(t.Context(), parent, "", 10)
 		if err != nil || len(got) != 10 || counter.rows < 10 || counter.rows > 200 {
-			t.Errorf("%d children of %q after reading %d rows, error %v", len(got), parent, counter.rows, err)
+			t.Errorf("got %d children of %q after reading %d rows, error %v; want 10 children from 10 to 200 rows",
+				len(got), parent, counter.rows, err)
 		}
 	}
 }

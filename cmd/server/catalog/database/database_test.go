@@ -74,7 +74,7 @@ func TestPrintMigrations(t *testing.T) {
 			t.Parallel()
 			db := open(t, dsn(t))
 			if err := database.CheckMigrations(t.Context(), db); !errors.Is(err, database.ErrNotMigrated) {
-				t.Errorf("CheckMigrations of an empty database: %v", err)
+				t.Errorf("CheckMigrations on an empty database = %v, want ErrNotMigrated", err)
 			}
 			var script strings.Builder
 			if err := database.PrintMigrations(&script, name); err != nil {
@@ -85,7 +85,7 @@ func TestPrintMigrations(t *testing.T) {
 					continue
 				}
 				if _, err := db.ExecContext(t.Context(), statement); err != nil {
-					t.Fatalf("%s: %v", statement, err)
+					t.Fatalf("execute %s: %v", statement, err)
 				}
 			}
 			if err := database.CheckMigrations(t.Context(), db); err != nil {
@@ -94,7 +94,7 @@ func TestPrintMigrations(t *testing.T) {
 		})
 	}
 	if err := database.PrintMigrations(new(strings.Builder), "oracle"); err == nil {
-		t.Error("PrintMigrations accepts an unknown database")
+		t.Error("PrintMigrations accepted an unknown database")
 	}
 }
 
@@ -116,12 +116,12 @@ func TestNames(t *testing.T) {
 		})
 		got, err := d.Read().Descendants(t.Context(), nil, "")
 		if err != nil || !cmp.Equal(got, names) {
-			t.Errorf("%q, %v", got, err)
+			t.Errorf("listed names = %q, %v, want %q", got, err, names)
 		}
 		for _, name := range names {
 			n, err := d.Read().Namespace(t.Context(), []string{name}, database.Unlocked)
 			if err != nil || n == nil || n.Properties["is"] != name {
-				t.Fatalf("%q: %+v, %v", name, n, err)
+				t.Fatalf("Namespace(%q) = %+v, %v, want the namespace with that exact name", name, n, err)
 			}
 		}
 		write(t, d, func(ctx context.Context, tx *database.Tx) error {
@@ -202,30 +202,30 @@ func TestDeletions(t *testing.T) {
 		select {
 		case <-d.DeletionsScheduled():
 		case <-time.After(time.Minute):
-			t.Error("Scheduled: no value")
+			t.Error("timed out waiting for the notification of a scheduled deletion")
 		}
 		first, err := d.LeaseDeletions(ctx, 10, now, time.Minute)
 		if err != nil || len(first) != 1 || first[0].Location != "file:/x" || first[0].Kind != database.DeleteTable {
-			t.Fatalf("%+v, %v", first, err)
+			t.Fatalf("first LeaseDeletions = %+v, %v, want the table deletion for file:/x", first, err)
 		}
 		if second, err := d.LeaseDeletions(ctx, 10, now.Add(time.Minute-time.Millisecond), time.Minute); err != nil || len(second) != 0 {
-			t.Errorf("leased twice: %+v, %v", second, err)
+			t.Errorf("LeaseDeletions during the lease = %+v, %v, want none", second, err)
 		}
 		second, err := d.LeaseDeletions(ctx, 10, now.Add(time.Minute), time.Minute)
 		if err != nil || len(second) != 1 || second[0].Attempts != 2 {
-			t.Fatalf("%+v, %v", second, err)
+			t.Fatalf("LeaseDeletions after the lease expired = %+v, %v, want one deletion with 2 attempts", second, err)
 		}
 		if err := d.PostponeDeletion(ctx, second[0], now.Add(time.Hour)); err != nil {
 			t.Error(err)
 		}
 		if third, err := d.LeaseDeletions(ctx, 10, now.Add(time.Hour), time.Minute); err != nil || len(third) != 1 {
-			t.Errorf("%+v, %v", third, err)
+			t.Errorf("third LeaseDeletions = %+v, %v, want one deletion", third, err)
 		}
 		if err := d.RemoveDeletion(ctx, second[0]); err != nil {
 			t.Error(err)
 		}
 		if rest, err := d.LeaseDeletions(ctx, 10, now.Add(24*time.Hour), time.Minute); err != nil || len(rest) != 0 {
-			t.Errorf("%+v, %v", rest, err)
+			t.Errorf("final LeaseDeletions = %+v, %v, want none", rest, err)
 		}
 	})
 }
@@ -262,7 +262,7 @@ func TestRefusedConnection(t *testing.T) {
 			}
 			pool.SetMaxIdleConns(0)
 			if _, err := db.Read().EntryByID(t.Context(), "id"); !errors.Is(err, database.ErrUnreachable) {
-				t.Errorf("the error is %v", err)
+				t.Errorf("EntryByID = %v, want ErrUnreachable", err)
 			}
 		})
 	}

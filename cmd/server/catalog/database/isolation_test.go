@@ -33,6 +33,6 @@ func TestTransactionSeesLaterCommits(t *testing.T) {
 		return err
 	})
 	if err != nil || !hasChild {
-		t.Errorf("the child is visible: %t, error %v", hasChild, err)
+		t.Errorf("child is visible = %t, %v, want true", hasChild, err)
 	}
 }

@@ -17,11 +17,11 @@ func TestDatabaseOfJDBCCatalog(t *testing.T) {
 		}
 		for _, err := range []error{database.Migrate(t.Context(), db), database.CheckMigrations(t.Context(), db)} {
 			if err == nil || !strings.Contains(err.Error(), "JDBC catalog") {
-				t.Errorf("%s: error %v, want the name of the other catalog", name, err)
+				t.Errorf("%s: got error %v, want one that names the JDBC catalog", name, err)
 			}
 		}
 		if _, err := db.Exec("DELETE FROM iceberg_catalog_migrations"); err == nil {
-			t.Errorf("%s: Migrate has created a table", name)
+			t.Errorf("%s: Migrate created a table", name)
 		}
 	}
 }
@@ -51,7 +51,8 @@ func TestColumnsOfLaterRelease(t *testing.T) {
 				n, errNamespace := tx.Namespace(ctx, []string{"n"}, lock)
 				e, errEntry := tx.Entry(ctx, []string{"n"}, "t", lock)
 				if n == nil || e == nil {
-					t.Errorf("%s, lock %d: errors %v and %v", name, lock, errNamespace, errEntry)
+					t.Errorf("%s, lock %d: reading the namespace and entry returned errors %v and %v, want both found",
+						name, lock, errNamespace, errEntry)
 				}
 			}
 			return nil
@@ -93,7 +94,7 @@ func TestMigrationDuringBackup(t *testing.T) {
 			check(nil, err)
 			check(backup.Exec("SELECT id FROM iceberg_claims"))
 			if err := database.Migrate(t.Context(), db); err == nil || !strings.Contains(err.Error(), want) {
-				t.Errorf("error %v, want %q", err, want)
+				t.Errorf("Migrate = %v, want an error containing %q", err, want)
 			}
 			check(nil, backup.Rollback())
 			check(nil, database.Migrate(t.Context(), db))

@@ -37,7 +37,7 @@ func TestWriteRollsBackAfterError(t *testing.T) {
 			return failure
 		})
 		if !errors.Is(err, failure) || !cmp.Equal(undone, []int{2, 1}) {
-			t.Errorf("Write: error %v, undone %v", err, undone)
+			t.Errorf("Write = %v with rollback hooks %v, want the callback's error and [2 1]", err, undone)
 		}
 		wantAbsent(t, d, "a")
 		if due, err := d.LeaseDeletions(t.Context(), 10, time.Now().Add(time.Hour), time.Minute); err != nil || len(due) > 0 {
@@ -64,7 +64,7 @@ func TestWriteWithCancelledContext(t *testing.T) {
 			return err
 		})
 		if !errors.Is(err, context.Canceled) || undone != 1 {
-			t.Errorf("Write: error %v, undone %d times", err, undone)
+			t.Errorf("Write = %v with %d rollbacks, want context.Canceled and 1", err, undone)
 		}
 		wantAbsent(t, d, "a")
 	})
@@ -99,22 +99,22 @@ func TestWriteWithLostConnection(t *testing.T) {
 			}
 			lost := proxy.LoseResponse("COMMIT")
 			if err := create("a", func() {}); !errors.Is(err, database.ErrUnknownOutcome) || undone != 0 {
-				t.Errorf("commit without a response: error %v, undone %d times", err, undone)
+				t.Errorf("Write with a lost commit response = %v with %d rollbacks, want ErrUnknownOutcome and 0", err, undone)
 			}
 			<-lost
 			if n, err := d.Read().Namespace(t.Context(), []string{"a"}, database.Unlocked); err != nil || n == nil {
-				t.Errorf("the namespace of that commit: %+v, error %v", n, err)
+				t.Errorf("Namespace after that commit = %+v, %v, want it to exist", n, err)
 			}
 			proxy.Cut()
 			if err := create("b", func() {}); !errors.Is(err, database.ErrUnreachable) || undone != 1 {
-				t.Errorf("Write without a connection: error %v, undone %d times", err, undone)
+				t.Errorf("Write without a connection = %v with %d rollbacks, want ErrUnreachable and 1", err, undone)
 			}
 			if _, err := d.Read().Namespace(t.Context(), []string{"a"}, database.Unlocked); !errors.Is(err, database.ErrUnreachable) {
-				t.Errorf("Read without a connection: error %v", err)
+				t.Errorf("Read without a connection = %v, want ErrUnreachable", err)
 			}
 			proxy.Restore()
 			if err := create("b", proxy.Cut); !errors.Is(err, database.ErrUnreachable) || undone != 2 {
-				t.Errorf("connection lost before the commit: error %v, undone %d times", err, undone)
+				t.Errorf("Write that loses its connection before the commit = %v with %d rollbacks, want ErrUnreachable and 2", err, undone)
 			}
 			proxy.Restore()
 			if err := create("b", func() {}); err != nil {
@@ -140,7 +140,7 @@ func TestWriteBeginsLate(t *testing.T) {
 				return err
 			}
 			if n, err := tx.Namespace(t.Context(), []string{"a"}, database.Shared); err != nil || n == nil {
-				t.Errorf("the namespace that the other transaction created: %+v, error %v", n, err)
+				t.Errorf("Namespace = %+v, %v, want the one that the other transaction created", n, err)
 			}
 			return create(tx, "b")
 		})

@@ -92,7 +92,7 @@ func (f oneFile) plan(t *testing.T, filter string) string {
 	}
 	plan, err := scan.PlanTable(t.Context(), scanned, storage, 1)
 	if err != nil {
-		t.Fatal(err, errors.Unwrap(err))
+		t.Fatalf("plan: %v (cause: %v)", err, errors.Unwrap(err))
 	}
 	first, err := plan.FirstPart()
 	if err != nil {
@@ -136,10 +136,10 @@ func TestBoundsAndPartitions(t *testing.T) {
 			t.Errorf("%s: got the partition %q, want [%s]", name, got, c.partition)
 		}
 		if c.file.plan(t, predicate(c.operation, "c", `,"value":`+c.omits)) != "" {
-			t.Errorf("%s: %s %s keeps the file", name, c.operation, c.omits)
+			t.Errorf("%s: filter %s %s kept the file, want it skipped", name, c.operation, c.omits)
 		}
 	}
 	if got := (oneFile{transform: "identity", partition: 7}).plan(t, "true"); got != "[null]" {
-		t.Errorf("dropped column: got %s", got)
+		t.Errorf("partition for a dropped column = %s, want [null]", got)
 	}
 }

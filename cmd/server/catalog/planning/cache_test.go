@@ -36,7 +36,7 @@ func fetch(t *testing.T, c *cache, scan byte, size int, isLast bool) (built bool
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.size > testCapacity+smallItem {
-		t.Errorf("the cache has %d bytes", c.size)
+		t.Errorf("the cache holds %d bytes, want at most %d", c.size, testCapacity+smallItem)
 	}
 	return built, nil
 }
@@ -65,14 +65,16 @@ func TestScansShareTheCache(t *testing.T) {
 						}
 					}
 					if builds != 1 || retries == maxRetries {
-						t.Errorf("seed %d, scan %d: %d builds, %d retries", seed, scan, builds, retries)
+						t.Errorf("seed %d, scan %d: got %d builds and %d retries, want 1 build and fewer than %d retries",
+							seed, scan, builds, retries, maxRetries)
 					}
 				})
 			}
 			scans.Wait()
 			<-time.After(maxIdle)
 			if _, err := fetch(t, c, 9, 16, true); !fault.Is(err, fault.Unsupported) || c.size != 0 || len(c.items) != 0 {
-				t.Errorf("after a scan that is too large: %v, with %d bytes in %d items", err, c.size, len(c.items))
+				t.Errorf("fetch of an oversized scan = %v, leaving %d bytes in %d items; want Unsupported and an empty cache",
+					err, c.size, len(c.items))
 			}
 		})
 	}

@@ -86,10 +86,10 @@ func TestHarmfulManifests(t *testing.T) {
 	} {
 		planned, planErr, purgeErr := planAndPurge(t, c.list, c.manifest)
 		if planned != c.planned || (planErr == nil) != (c.planned > 0) || planErr != nil && !fault.Is(planErr, fault.Unsupported) {
-			t.Errorf("%s: %d files planned, %v", c.name, planned, planErr)
+			t.Errorf("%s: planned %d files with error %v, want %d files (Unsupported if 0)", c.name, planned, planErr, c.planned)
 		}
 		if (purgeErr == nil) != c.purged {
-			t.Errorf("%s: purged: %v", c.name, purgeErr)
+			t.Errorf("%s: purge = %v, want success = %v", c.name, purgeErr, c.purged)
 		}
 	}
 }
@@ -179,6 +179,6 @@ func TestLongBounds(t *testing.T) {
 		t.Fatal(err)
 	}
 	if first, err := plan.FirstPart(); err != nil || len(*first.FileScanTasks) != 1 || first.DeleteFiles == nil {
-		t.Errorf("got %+v, %v", first, err)
+		t.Errorf("FirstPart = %+v, %v, want one task with delete files", first, err)
 	}
 }

@@ -34,7 +34,7 @@ func resolve(t *testing.T, text, body string, client planning.Client) (*planning
 	metadata, err := icebergtypes.NewScanMetadata(tables.NewTable("", []byte(text)))
 	request, requestErr := planning.ParseRequest([]byte(body))
 	if err != nil || requestErr != nil {
-		t.Fatal(err, requestErr)
+		t.Fatalf("parse the metadata: %v; parse the request: %v", err, requestErr)
 	}
 	scan, err := request.ResolveTable(metadata)
 	if err != nil {
@@ -50,7 +50,7 @@ func fetchPaths(t *testing.T, metadata string, planner *planning.Planner, source
 		if paths = append(paths, task.DataFile.FilePath); deletes {
 			text, _ := (*part.DeleteFiles)[(*task.DeleteFileReferences)[0]].MarshalJSON()
 			if !strings.Contains(string(text), task.DataFile.FilePath+".deletes") {
-				t.Errorf("%s has the deletes %s", task.DataFile.FilePath, text)
+				t.Errorf("%s has delete files %s, want its own", task.DataFile.FilePath, text)
 			}
 		}
 	}
@@ -66,7 +66,7 @@ func fetchPaths(t *testing.T, metadata string, planner *planning.Planner, source
 			task, _ := planning.ParseTask(token)
 			next, err := planner.Part(t.Context(), task, own)
 			if err != nil || source.Client == planning.DuckDB && next.PlanTasks != nil {
-				t.Error(err, next.PlanTasks)
+				t.Errorf("fetch a plan task: error %v, nested plan tasks %v; want no error, and no nested tasks for DuckDB", err, next.PlanTasks)
 				return
 			}
 			results[i] = fetchPaths(t, metadata, planner, source, next, deletes)
@@ -98,7 +98,7 @@ func TestLargePlans(t *testing.T) {
 		planner := planning.NewPlanner(100)
 		first, err := planner.FirstPart(t.Context(), scan, source)
 		if err != nil || first.PlanTasks == nil {
-			t.Fatal(name, err)
+			t.Fatalf("%s: want a first part with plan tasks, got error %v", name, err)
 		}
 		paths, distinct, digest := fetchPaths(t, metadata, planner, source, first, c.shape.Deletes), map[string]bool{}, fnv.New64a()
 		for _, path := range paths {
@@ -106,18 +106,19 @@ func TestLargePlans(t *testing.T) {
 			io.WriteString(digest, path+"\x00")
 		}
 		if opened := source.Files.(*countingIO).opened.Load(); len(paths) != c.shape.Files || len(distinct) != len(paths) || opened != c.opened {
-			t.Errorf("%s: %d files, %d distinct, %d reads", name, len(paths), len(distinct), opened)
+			t.Errorf("%s: got %d files (%d distinct) in %d reads, want %d distinct files in %d reads",
+				name, len(paths), len(distinct), opened, c.shape.Files, c.opened)
 		}
 		// Another node gets the same tasks, and a task in the form of older releases.
 		old := &planning.Task{Scan: *scan, From: 150, To: 200, Digest: digest.Sum64()}
 		*first.PlanTasks = append(*first.PlanTasks, old.Token())
 		again := fetchPaths(t, metadata, planning.NewPlanner(100), source, first, c.shape.Deletes)
 		if strings.Join(again, " ") != strings.Join(append(paths, paths[150:200]...), " ") {
-			t.Errorf("%s: another node returns other files", name)
+			t.Errorf("%s: another node returned different files", name)
 		}
 		source.Authorize = func(string) error { return fault.New(fault.Forbidden, "revoked") }
 		if _, err := planner.Part(t.Context(), old, source); !fault.Is(err, fault.Forbidden) {
-			t.Errorf("%s: a cached plan without the right: %v", name, err)
+			t.Errorf("%s: Part of a cached plan without permission = %v, want Forbidden", name, err)
 		}
 	}
 }

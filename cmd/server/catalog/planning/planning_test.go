@@ -116,19 +116,19 @@ func TestValidFilters(t *testing.T) {
 	for _, filter := range validFilters {
 		scan, err := parseScan(m, `{"filter":`+filter+`}`)
 		if err != nil {
-			t.Errorf("%s: %v", filter, err)
+			t.Errorf("resolve filter %s: %v", filter, err)
 			continue
 		}
 		if string(scan.Filter) != filter || scan.Snapshot != nil {
-			t.Errorf("%s became %+v", filter, scan)
+			t.Errorf("filter %s resolved to %+v, want the same filter and no snapshot", filter, scan)
 		}
 		plan, err := scan.Plan(t.Context(), m, nil, 0)
 		if err != nil {
-			t.Errorf("%s: %v", filter, err)
+			t.Errorf("plan with filter %s: %v", filter, err)
 			continue
 		}
 		if first, err := plan.FirstPart(); err != nil || len(*first.FileScanTasks) != 0 || first.PlanTasks != nil {
-			t.Errorf("%s: %+v %v", filter, first, err)
+			t.Errorf("filter %s: FirstPart = %+v, %v, want no tasks", filter, first, err)
 		}
 	}
 }
@@ -169,7 +169,7 @@ func TestInvalidFilters(t *testing.T) {
 	} {
 		_, err := parseScan(m, `{"filter":`+filter+`}`)
 		if !fault.Is(err, fault.Invalid) || !strings.HasPrefix(err.Error(), "Field /filter: ") || !strings.Contains(err.Error(), want) {
-			t.Errorf("%.200s: %v, want %s", filter, err, want)
+			t.Errorf("filter %.200s: got error %v, want Invalid containing %q", filter, err, want)
 		}
 	}
 }
@@ -196,7 +196,7 @@ func TestRequests(t *testing.T) {
 	} {
 		_, err := parseScan(m, body)
 		if want == "" && err != nil || want != "" && (!fault.Is(err, fault.Invalid) || !strings.Contains(err.Error(), want)) {
-			t.Errorf("%s: %v, want %s", body, err, want)
+			t.Errorf("request %s: got error %v, want %q (empty for none)", body, err, want)
 		}
 	}
 }
@@ -208,29 +208,29 @@ func TestTokens(t *testing.T) {
 	id := scan.PlanID()
 	parsedScan, ok := planning.ParsePlanID(id)
 	if !ok || !reflect.DeepEqual(*parsedScan, scan) {
-		t.Errorf("%+v became %+v, %v", scan, parsedScan, ok)
+		t.Errorf("plan ID of %+v parsed as %+v, %v, want the same scan", scan, parsedScan, ok)
 	}
 	task := planning.Task{Scan: scan, From: 2, To: 4, Digest: math.MaxUint64}
 	parsedTask, ok := planning.ParseTask(task.Token())
 	if !ok || !reflect.DeepEqual(*parsedTask, task) {
-		t.Errorf("%+v became %+v, %v", task, parsedTask, ok)
+		t.Errorf("token of %+v parsed as %+v, %v, want the same task", task, parsedTask, ok)
 	}
 	if _, ok := planning.ParsePlanID(task.Token()); ok {
-		t.Error("a task is parsed as a plan ID")
+		t.Error("ParsePlanID accepted a plan task")
 	}
 	if _, ok := planning.ParseTask(id); ok {
-		t.Error("a plan ID is parsed as a task")
+		t.Error("ParseTask accepted a plan ID")
 	}
 	for i := range id {
 		for _, damaged := range []string{id[:i], id[:i] + "-" + id[i+1:], id[:i] + "/" + id[i+1:]} {
 			if _, ok := planning.ParsePlanID(damaged); ok && damaged != id {
-				t.Errorf("%s is parsed as a plan ID", damaged)
+				t.Errorf("ParsePlanID accepted the damaged ID %s", damaged)
 			}
 		}
 	}
 	reversed := planning.Task{Scan: scan, From: 4, To: 2}
 	if _, ok := planning.ParseTask(reversed.Token()); ok {
-		t.Error("a task ends before its start")
+		t.Error("ParseTask accepted a task that ends before it starts")
 	}
 }
 
@@ -249,10 +249,10 @@ func TestLongFilter(t *testing.T) {
 	id := scan.PlanID()
 	parsed, ok := planning.ParsePlanID(id)
 	if len(id) > 4096 || !ok || parsed.Table != scan.Table {
-		t.Errorf("the plan ID has %d bytes and becomes %+v, %v", len(id), parsed, ok)
+		t.Errorf("the plan ID has %d bytes and parses as %+v, %v; want at most 4096 bytes and the same table", len(id), parsed, ok)
 	}
 	if _, err := parsed.Plan(t.Context(), m, nil, 0); !errors.Is(err, planning.ErrExpired) {
-		t.Errorf("the scan without its filter is planned: %v", err)
+		t.Errorf("Plan of a scan without its filter = %v, want ErrExpired", err)
 	}
 	task := planning.Task{Scan: *scan, To: 1}
 	if parsed, ok := planning.ParseTask(task.Token()); !ok || string(parsed.Filter) != string(scan.Filter) {
@@ -271,7 +271,7 @@ func FuzzRequest(f *testing.F) {
 		scan, err := parseScan(m, body)
 		if err != nil {
 			if !fault.Is(err, fault.Invalid) {
-				t.Fatalf("%s: %v", body, err)
+				t.Fatalf("request %s: got error %v, want Invalid", body, err)
 			}
 			return
 		}
@@ -280,7 +280,7 @@ func FuzzRequest(f *testing.F) {
 			t.Fatalf("%s: the plan ID cannot be parsed", body)
 		}
 		if _, err := parsed.Plan(t.Context(), m, nil, 0); err != nil && !parsed.FilterRemoved {
-			t.Fatalf("%s: %v", body, err)
+			t.Fatalf("request %s: plan the parsed ID: %v", body, err)
 		}
 	})
 }
@@ -292,7 +292,7 @@ func FuzzTokens(f *testing.F) {
 	f.Add("")
 	f.Fuzz(func(t *testing.T, token string) {
 		if task, ok := planning.ParseTask(token); ok && (task.From < 0 || task.To < task.From) {
-			t.Fatalf("%+v", task)
+			t.Fatalf("ParseTask accepted a task with an invalid range: %+v", task)
 		}
 		planning.ParsePlanID(token)
 	})

@@ -72,11 +72,11 @@ func TestRequestToAWS(t *testing.T) {
 	policy := request.Get("Policy")
 	if !strings.Contains(policy, `["s3:GetObject"],"Resource":["arn:aws-cn:s3:::b/`+keys) || !strings.Contains(policy, `"s3:prefix":["`+keys) ||
 		request.Get("RoleArn") != role || request.Get("RoleSessionName") != "onceberg-auth0__"+strings.Repeat("x", 48) {
-		t.Errorf("request: %v", request)
+		t.Errorf("AssumeRole request = %v, want the escaped keys in its policy, the role and a sanitized session name", request)
 	}
 	if c := issued[0].Config; c["s3.endpoint"] != "https://public.test/" || issued[0].Prefix != `s3a://b/*?${x}"表/` ||
 		c["client.refresh-credentials-endpoint"] != "v1/namespaces/a%20b%1Fc%2B/tables/t%2F/credentials" {
-		t.Errorf("credentials: %v", issued)
+		t.Errorf("Vend = %v, want the public endpoint, the table's prefix and an escaped refresh endpoint", issued)
 	}
 }
 
@@ -104,7 +104,7 @@ func TestReuse(t *testing.T) {
 		passed = c.minutes * time.Minute
 		issued, err := s.Vend(runtime.WithPrincipal(t.Context(), c.principal), catalog.Storage{Location: "s3://b/" + c.table, Writable: c.writable})
 		if err != nil || issued[0].Config["s3.access-key-id"] != c.want {
-			t.Errorf("%+v: %v, %v", c, issued, err)
+			t.Errorf("%+v: Vend = %v, %v, want access key %s", c, issued, err, c.want)
 		}
 	}
 }
@@ -112,7 +112,7 @@ func TestReuse(t *testing.T) {
 func TestErrors(t *testing.T) {
 	for word, config := range map[string]vending.Config{"role": {Role: "tables"}, "lifetime": {Lifetime: time.Minute}} {
 		if _, _, err := newS3(t, config); err == nil || !strings.Contains(err.Error(), word) {
-			t.Errorf("%s: %v", word, err)
+			t.Errorf("want an error containing %q, got %v", word, err)
 		}
 	}
 	s, _, err := newS3(t, vending.Config{ExternalID: "wrong"})
@@ -123,11 +123,11 @@ func TestErrors(t *testing.T) {
 		"s3://b/t": fault.Denied, "s3://*/t": fault.Forbidden, "s3://b/" + strings.Repeat("x", 1000): fault.Forbidden,
 	} {
 		if _, err := s.Vend(t.Context(), catalog.Storage{Location: location}); !fault.Is(err, want) || strings.Contains(err.Error(), "private") {
-			t.Errorf("%s: %v", location, err)
+			t.Errorf("Vend(%q) = %v, want kind %v without private details", location, err, want)
 		}
 	}
 	if issued, err := s.Vend(t.Context(), catalog.Storage{Location: "gs://b/t"}); err != nil || len(issued) > 0 {
-		t.Errorf("outside of S3: %v, %v", issued, err)
+		t.Errorf("Vend outside S3 = %v, %v, want no credentials and no error", issued, err)
 	}
 }
 

@@ -67,7 +67,7 @@ func TestIcebergGoAlone(t *testing.T) {
 		t.Error("the response was not dropped")
 	}
 	if err := c.CreateNamespace(t.Context(), []string{"db"}, nil); !errors.Is(err, icebergcatalog.ErrNamespaceAlreadyExists) {
-		t.Errorf("the second request gets %v", err)
+		t.Errorf("second CreateNamespace = %v, want ErrNamespaceAlreadyExists", err)
 	}
 }
 
@@ -104,7 +104,7 @@ func TestFaults(t *testing.T) {
 			server.FailNextWith(faults...)
 			summary, err := c.UpdateNamespaceProperties(t.Context(), name, []string{"owner"}, nil)
 			if err != nil || !slices.Equal(summary.Removed, []string{"owner"}) || len(summary.Missing) > 0 {
-				t.Errorf("update: %+v, %v", summary, err)
+				t.Errorf("update = %+v, %v, want owner removed and nothing missing", summary, err)
 			}
 			server.FailNextWith(faults...)
 			if err := c.DropNamespace(t.Context(), name); err != nil {
@@ -155,7 +155,7 @@ func TestUnknownOutcome(t *testing.T) {
 			// If the table lacks the change, the outcome stays unknown.
 			server.FailNextWith(clienttest.Fault{Kind: clienttest.RejectRequest, Status: 502}, response, response)
 			if err := setOwner(t.Context(), c, tbl, "bob"); !client.IsStateUnknown(err) {
-				t.Errorf("a commit that did not arrive got %v", err)
+				t.Errorf("commit that never reached the server = %v, want an unknown state", err)
 			}
 		})
 	}

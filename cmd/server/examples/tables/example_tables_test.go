@@ -65,6 +65,6 @@ func TestDataFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	if files, err := dataFiles(t.Context(), orders); err != nil || len(files) != 1 || files[0].File.FilePath() != "/w/data/1.parquet" {
-		t.Errorf("got %v, %v", files, err)
+		t.Errorf("dataFiles = %v, %v, want only /w/data/1.parquet", files, err)
 	}
 }

@@ -20,6 +20,6 @@ func TestSDKReportsMissingCredentials(t *testing.T) {
 	noCredentials := func(context.Context) (aws.Credentials, error) { return aws.Credentials{}, errors.New("none") }
 	client := s3.New(s3.Options{Region: "test", BaseEndpoint: &server.URL, Credentials: aws.CredentialsProviderFunc(noCredentials)})
 	if _, err := client.ListBuckets(t.Context(), nil); err == nil || !strings.Contains(err.Error(), "get identity: ") {
-		t.Errorf("got %v", err)
+		t.Errorf(`ListBuckets = %v, want an error containing "get identity: "`, err)
 	}
 }

@@ -50,13 +50,13 @@ func TestStarterAcceptsWhatServerAccepts(t *testing.T) {
 				namespace := fmt.Sprintf("n%d_%d", i, j)
 				if err := r.send(t, server, namespace, v.value); err != nil {
 					if j == 0 {
-						t.Fatalf("the server refuses the unchanged request: %v", err)
+						t.Fatalf("the server rejected the unchanged request: %v", err)
 					}
 					continue
 				}
 				err := r.send(t, starter, namespace, v.value)
 				if wantsRefusal := stricter.MatchString(v.name); wantsRefusal != (err != nil) {
-					t.Errorf("%s: the starter's error is %v", v.name, err)
+					t.Errorf("%s: the starter returned error %v, want rejection = %v", v.name, err, wantsRefusal)
 				}
 			}
 		})

@@ -41,7 +41,7 @@ func TestColumnNameMakesNoSecret(t *testing.T) {
 
 				status, replay := testkit.Call(t, "POST", d.url+salesTables, body, withToken(jobToken, key)...)
 				if strings.Contains(replay, property) != test.isStored {
-					t.Errorf("%s: the retry gets %d %s", table, status, replay)
+					t.Errorf("%s: retry returned %d %s, want the property included = %v", table, status, replay, test.isStored)
 				}
 			}
 		})

@@ -152,11 +152,11 @@ func testRejected(t *testing.T, n node, c creation) {
 	c.begin(t, n, namespace, "table")(http.StatusConflict)
 	c.begin(t, n, namespace, "view")(http.StatusConflict)
 	if got := n.bucket.uploads.Load(); got != 0 {
-		t.Errorf("rejected requests wrote %d files", got)
+		t.Errorf("rejected requests wrote %d files, want 0", got)
 	}
 	c.begin(t, n, namespace, "free")(c.status)
 	if got := n.bucket.uploads.Load(); got > 1 {
-		t.Errorf("one creation wrote %d files", got)
+		t.Errorf("one create wrote %d files, want at most 1", got)
 	}
 }
 

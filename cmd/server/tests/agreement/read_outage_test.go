@@ -25,7 +25,7 @@ func TestReadsGet503DuringDatabaseOutage(t *testing.T) {
 				begin(t)
 				for _, read := range reads {
 					if status, retryAfter := d.read(t, read); status != 503 || retryAfter == "" {
-						t.Errorf("%s after a %s: got %d with Retry-After %q", read, outage, status, retryAfter)
+						t.Errorf("%s after a %s returned %d with Retry-After %q, want 503 with Retry-After", read, outage, status, retryAfter)
 					}
 				}
 				database.Start(t)

@@ -74,7 +74,7 @@ func (w writer) send(server, method string, r request, hasKey bool) (status int,
 func (w writer) apply(r request) {
 	w.Helper()
 	if status, body := w.send(w.server, http.MethodPost, r, true); status >= 300 {
-		w.Fatalf("%s: %d %s", r.body, status, body)
+		w.Fatalf("POST %s returned %d %s, want success", r.body, status, body)
 	}
 }
 

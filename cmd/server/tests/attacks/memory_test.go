@@ -108,7 +108,7 @@ func TestManyReaders(t *testing.T) {
 				counts[status]++
 			}
 			if counts[200] == 0 || counts[200]+counts[503] != len(statuses) {
-				s.t.Errorf("responses by status: %v", counts)
+				s.t.Errorf("responses by status = %v, want at least one 200 and otherwise only 503", counts)
 			}
 		}}
 	}

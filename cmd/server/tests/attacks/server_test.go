@@ -109,12 +109,12 @@ func (s *server) do(method, path, body string, headers ...string) response {
 	}
 	resp, err := s.client.Do(request)
 	if err != nil {
-		s.t.Fatalf("%s: %v", r.request, err)
+		s.t.Fatalf("%s failed: %v", r.request, err)
 	}
 	defer resp.Body.Close()
 	text, err := io.ReadAll(resp.Body)
 	if err != nil {
-		s.t.Fatalf("%s: %v", r.request, err)
+		s.t.Fatalf("read the response to %s: %v", r.request, err)
 	}
 	r.status, r.header, r.body, r.sent = resp.StatusCode, resp.Header, string(text), sent.Load()
 	return r

@@ -79,7 +79,7 @@ func checkStoredFiles(s *server) {
 			}
 			for _, r := range []response{s.wantType(loadType, s.do("GET", path, "")), s.wantType(commitType, commit())} {
 				if s.wantError(c.status, c.message, r); (r.header.Get("Retry-After") != "") != (c.status == 503) {
-					s.t.Errorf("%s, %s: Retry-After is %q", name, r.request, r.header.Get("Retry-After"))
+					s.t.Errorf("%s, %s: Retry-After = %q, want it only on a 503", name, r.request, r.header.Get("Retry-After"))
 				}
 			}
 			if name == "missing" && strings.HasPrefix(path, tablesPath) {
@@ -91,7 +91,7 @@ func checkStoredFiles(s *server) {
 	}
 	// A panic would produce the same response as the "no JSON" case.
 	if strings.Contains(s.process.Log.String(), " stack=") {
-		s.t.Error("the server has recovered a panic")
+		s.t.Error("the server recovered from a panic")
 	}
 }
 
@@ -137,7 +137,7 @@ func checkLocations(s *server) {
 		}
 	}
 	if found, err := os.ReadDir(outside); err != nil || len(found) != 1 {
-		s.t.Errorf("the folder outside contains %v, %v", found, err)
+		s.t.Errorf("the outside directory contains %v, %v, want only its original file", found, err)
 	}
 }
 
@@ -147,14 +147,14 @@ func checkUmask(s *server) {
 	dir := s.createTable("t").tableDir(s)
 	for _, name := range []string{dir, dir + "/metadata"} {
 		if info, err := os.Stat(name); err != nil || info.Mode().Perm() != 0o775 {
-			s.t.Errorf("%s: %v, %v; want the mode 775", name, info, err)
+			s.t.Errorf("Stat(%q) = %v, %v, want mode 775", name, info, err)
 		}
 	}
 	// Only cmd/server creates a data directory.
 	if data, _, ok := strings.Cut(dir, "/warehouse/"); ok {
 		for name, mode := range map[string]os.FileMode{data: 0o711, data + "/catalog.db": 0o600, data + "/catalog.db-wal": 0o600} {
 			if info, err := os.Stat(name); err != nil || info.Mode().Perm() != mode {
-				s.t.Errorf("%s: %v, %v; want the mode %o", name, info, err, mode)
+				s.t.Errorf("Stat(%q) = %v, %v, want mode %o", name, info, err, mode)
 			}
 		}
 	}

@@ -79,7 +79,7 @@ func BenchmarkSlowLink(b *testing.B) {
 		check(b, err)
 		defer response.Body.Close()
 		if n, err := io.Copy(io.Discard, response.Body); err != nil || n < int64(len(t.metadata)) {
-			b.Fatalf("%d bytes, %v", n, err)
+			b.Fatalf("read %d bytes, %v, want at least %d", n, err, len(t.metadata))
 		}
 		return time.Since(start).Seconds() * 1000
 	}

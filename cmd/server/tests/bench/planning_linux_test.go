@@ -31,7 +31,7 @@ func BenchmarkPlanning(b *testing.B) {
 			before := s.cpuTime(b)
 			for b.Loop() {
 				if files := planScan(b, s.url+"/v1/namespaces/n/tables/t"); files != shape.Files {
-					b.Fatalf("the plan has %d files", files)
+					b.Fatalf("the plan has %d files, want %d", files, shape.Files)
 				}
 			}
 			b.ReportMetric((s.cpuTime(b)-before).Seconds()/float64(b.N), "cpu-s/op")
@@ -60,7 +60,7 @@ func planScan(b *testing.B, table string) int {
 			Tasks []string   `json:"plan-tasks"`
 		}
 		if err := json.NewDecoder(response.Body).Decode(&part); err != nil || response.StatusCode != 200 {
-			b.Error(response.Status, err)
+			b.Errorf("plan request returned %s with decoding error %v, want 200", response.Status, err)
 		}
 		files.Add(int64(len(part.Files)))
 		for _, task := range part.Tasks {

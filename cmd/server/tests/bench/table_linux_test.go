@@ -41,7 +41,7 @@ func (s server) send(b *testing.B, method, url, body, coding string) (rejections
 			continue
 		}
 		if err != nil || response.StatusCode >= 300 {
-			b.Errorf("%s %s: %s, %v: %s", method, url, response.Status, err, start)
+			b.Errorf("%s %s returned %s, %v, want success: %s", method, url, response.Status, err, start)
 		}
 		return rejections
 	}

@@ -81,7 +81,7 @@ func requestCredentials(b *testing.B, url, body string) {
 	defer response.Body.Close()
 	text, err := io.ReadAll(response.Body)
 	if err != nil || !strings.Contains(string(text), "s3.session-token") {
-		b.Fatalf("%s %s: %v", response.Status, text, err)
+		b.Fatalf("credentials request returned %s %s, %v, want a session token", response.Status, text, err)
 	}
 }
 

@@ -243,7 +243,7 @@ func TestRepeats(t *testing.T) {
 		r.ledger.events[9].Same = true
 		found, repeated := check(f, r.mutations, r.ledger)
 		if (want == "") != (len(found) == 0) || len(found) > 0 && !strings.HasPrefix(found[0].String(), want) || (repeated == 1) != (f == twoPhase) {
-			t.Errorf("%s: %v, %d repeated; want %q", f, found, repeated, want)
+			t.Errorf("%s: found violations %v and %d repeats, want %q", f, found, repeated, want)
 		}
 	}
 }
@@ -270,7 +270,8 @@ func TestLeftReservations(t *testing.T) {
 	} {
 		found, unrecorded := checkReservations(test.mode, []string{test.key}, byKey)
 		if len(found) != test.stuck || unrecorded != test.unrecorded {
-			t.Errorf("%s, %s: %v, %d unrecorded", test.mode, test.key, found, unrecorded)
+			t.Errorf("%s, %s: found %v and %d unrecorded, want %d stuck and %d unrecorded",
+				test.mode, test.key, found, unrecorded, test.stuck, test.unrecorded)
 		}
 	}
 }

@@ -141,7 +141,7 @@ func TestFailover(t *testing.T) {
 	s := runChaos(t, c, seed, max(duration, 15*time.Second))
 	s.requireNoViolations(t)
 	if s.Restarts == 0 {
-		t.Error("no failover")
+		t.Error("the database never failed over")
 	}
 }
 

@@ -131,7 +131,7 @@ func (n *node) stop() {
 	var lines []string
 	for line := range strings.Lines(n.log.String()) {
 		if strings.Contains(line, "panic") {
-			n.t.Errorf("node %s: %s", n.name, line)
+			n.t.Errorf("node %s logged a panic: %s", n.name, line)
 		}
 		// The history already records these responses.
 		if !strings.Contains(line, `msg="request failed"`) {

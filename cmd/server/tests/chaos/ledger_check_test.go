@@ -47,7 +47,7 @@ func TestEvents(t *testing.T) {
 			}
 			var got event
 			if err := got.setRows(test.table, text(test.before), text(test.after), known); err != nil || !reflect.DeepEqual(got, test.want) {
-				t.Errorf("%+v, %v; want %+v", got, err, test.want)
+				t.Errorf("setRows = %+v, %v, want %+v", got, err, test.want)
 			}
 		})
 	}
@@ -67,7 +67,7 @@ func TestEqualResponses(t *testing.T) {
 	read := func(status int, body string) response { return newResponse("a", status, http.Header{}, []byte(body)) }
 	first := read(200, `{"metadata-location":"m","n":9007199254740993,"a":[1,2]}`)
 	if first.Location != "m" || !first.final() || !first.success() {
-		t.Errorf("%v", first)
+		t.Errorf("parsed response = %v, want a final success with location m", first)
 	}
 	for body, same := range map[string]bool{
 		`{ "a": [1,2], "n": 9007199254740993, "metadata-location": "m" }`: true,
@@ -76,7 +76,7 @@ func TestEqualResponses(t *testing.T) {
 		``: false,
 	} {
 		if second := read(200, body); second.equal(first) != same {
-			t.Errorf("%s: equal is %t", body, !same)
+			t.Errorf("equal to %s = %t, want %t", body, !same, same)
 		}
 	}
 	if read(204, "").equal(read(200, "")) {
@@ -85,6 +85,6 @@ func TestEqualResponses(t *testing.T) {
 	busy := read(409, `{"error":{"type":"IdempotencyKeyInProgressException","code":409}}`)
 	taken := read(409, `{"error":{"type":"AlreadyExistsException","code":409}}`)
 	if busy.final() || !taken.final() || read(503, "").final() || read(500, "").final() {
-		t.Error("wrong result of final")
+		t.Error("final() is wrong: want it true for a taken name, and false for a busy key, 503 and 500")
 	}
 }

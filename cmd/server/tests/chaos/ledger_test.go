@@ -164,7 +164,7 @@ func (c *cluster) readMetadata(location string) *metadataFile {
 		err = json.Unmarshal(text, file)
 	}
 	if err != nil {
-		c.t.Errorf("%s: %v", location, err)
+		c.t.Errorf("read metadata %s: %v", location, err)
 	}
 	return file
 }

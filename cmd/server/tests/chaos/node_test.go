@@ -44,7 +44,7 @@ func (n *node) start(ctx context.Context) {
 		cmd.Stderr = &n.log
 		process, err := testproc.Start(cmd)
 		if err != nil {
-			n.t.Errorf("node %s: %v", n.name, err)
+			n.t.Errorf("start node %s: %v", n.name, err)
 			return
 		}
 		if url, err := process.WaitForURL(ctx); err == nil {
@@ -78,7 +78,7 @@ func (n *node) kill() {
 		return
 	}
 	if err := l.Kill(); err != nil {
-		n.t.Errorf("node %s: %v\n%s", n.name, err, n.log.Tail())
+		n.t.Errorf("kill node %s: %v\n%s", n.name, err, n.log.Tail())
 	}
 }
 
@@ -94,10 +94,10 @@ func (n *node) freeze(ctx context.Context, d time.Duration) {
 		return
 	}
 	if err := l.Signal(syscall.SIGSTOP); err != nil {
-		n.t.Errorf("node %s: %v", n.name, err)
+		n.t.Errorf("freeze node %s: %v", n.name, err)
 	}
 	wait.For(ctx, d)
 	if err := l.Signal(syscall.SIGCONT); err != nil {
-		n.t.Errorf("node %s: %v", n.name, err)
+		n.t.Errorf("resume node %s: %v", n.name, err)
 	}
 }

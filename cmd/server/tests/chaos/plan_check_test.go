@@ -24,10 +24,10 @@ func TestPlanSeed(t *testing.T) {
 	for client := range 3 {
 		first := steps(7, client, 500)
 		if !reflect.DeepEqual(first, steps(7, client, 500)) {
-			t.Errorf("client %d has other steps with the same seed", client)
+			t.Errorf("client %d got different steps from the same seed", client)
 		}
 		if reflect.DeepEqual(first, steps(8, client, 500)) || reflect.DeepEqual(first, steps(7, client+1, 500)) {
-			t.Errorf("client %d has the same steps with another seed, or as another client", client)
+			t.Errorf("client %d got the same steps as another seed or another client", client)
 		}
 	}
 }
@@ -45,7 +45,7 @@ func TestUniqueEffects(t *testing.T) {
 			}
 			r, e := workload.Requests{Warehouse: "/w"}.Of(s, "m"), effectOf(s)
 			if other, taken := seen[e]; taken && (e.Action == drops || e.Action == renames) && !other.DropsFullNamespace() {
-				t.Fatalf("%v and %v have the effect %v", other, s, e)
+				t.Fatalf("%v and %v have the same effect %v", other, s, e)
 			}
 			seen[e] = s
 			if r.Method != http.MethodDelete && s.Operation != "renameTable" && s.Operation != "renameView" && !strings.Contains(r.Body, `"m"`) {
@@ -54,7 +54,7 @@ func TestUniqueEffects(t *testing.T) {
 		}
 	}
 	if len(operations) != 12 {
-		t.Errorf("%d operations: %v", len(operations), operations)
+		t.Errorf("the plan uses %d operations, want 12: %v", len(operations), operations)
 	}
 }
 
@@ -71,14 +71,14 @@ func TestNetworkSeed(t *testing.T) {
 	for range n {
 		a, b := first.randomFault(first.newRandom("m")), second.randomFault(second.newRandom("m"))
 		if a != b {
-			t.Fatalf("%v and %v", a, b)
+			t.Fatalf("the same seed chose faults %v and %v, want them equal", a, b)
 		}
 		if losing[a.Kind] {
 			lost++
 		}
 	}
 	if lost < n*losses/100*8/10 || lost > n*losses/100*12/10 || int64(lost) != first.lost.Load() {
-		t.Errorf("%d of %d responses are lost; %d counted", lost, n, first.lost.Load())
+		t.Errorf("%d of %d responses were lost and %d counted, want about %d%% lost and all counted", lost, n, first.lost.Load(), losses)
 	}
 	first.disabled.Store(true)
 	r, err := http.NewRequest(http.MethodPost, "http://x/", http.NoBody)
@@ -88,7 +88,7 @@ func TestNetworkSeed(t *testing.T) {
 	r.Header.Set(markHeader, "m")
 	for range 100 {
 		if f := first.chooseFault(r); f != (clienttest.Fault{}) {
-			t.Fatalf("%v after the faults were disabled", f)
+			t.Fatalf("chooseFault = %v after faults were disabled, want none", f)
 		}
 	}
 }

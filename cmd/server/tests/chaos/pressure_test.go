@@ -67,7 +67,7 @@ func TestPressure(t *testing.T) {
 	t.Logf("%d commits to the hot table, %d saturations with up to %d waiting connections, %d commits without the standby, %d readiness probes",
 		hotCommits, p.saturations, p.lockWaiters, p.unreplicated, p.probes.Load())
 	if err != nil || hotCommits == 0 || p.lockWaiters < poolSize || p.probes.Load() == 0 {
-		t.Errorf("a fault has had no effect; error %v", err)
+		t.Errorf("an injected fault had no effect; error %v", err)
 	}
 }
 
@@ -198,7 +198,7 @@ func (r *run) watchReadiness(active context.Context, n *node) {
 			continue
 		}
 		if r.pressure.probes.Add(1); got.StatusCode != http.StatusOK {
-			r.t.Errorf("node %s is healthy, but /readyz returns %s", n.name, text)
+			r.t.Errorf("node %s is healthy, but /readyz returned %s", n.name, text)
 		}
 	}
 }

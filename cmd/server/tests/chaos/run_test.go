@@ -80,7 +80,7 @@ func (r *run) createSharedObjects() {
 	}
 	for _, m := range r.all() {
 		if m.Outcome != acknowledged {
-			r.t.Fatalf("%v got %v", m, m.Response)
+			r.t.Fatalf("%v returned %v, want it acknowledged", m, m.Response)
 		}
 	}
 	r.faults.disabled.Store(false)

@@ -59,7 +59,7 @@ func TestAbsentStandby(t *testing.T) {
 		clients.Go(func() {
 			for ; load.Err() == nil; wait.For(load, 100*time.Millisecond) {
 				if got := create(load); got.success() {
-					t.Errorf("a success without the standby: %v", got)
+					t.Errorf("create succeeded without the standby: %v", got)
 				}
 			}
 		})

@@ -72,7 +72,7 @@ func (s *summary) requireNoViolations(t *testing.T) {
 			t.Errorf("%s, seed %d: and %d more", s.Mode, s.Seed, len(s.Violations)-i)
 			return
 		}
-		t.Errorf("%s, seed %d: %v", s.Mode, s.Seed, v)
+		t.Errorf("%s, seed %d: violation: %v", s.Mode, s.Seed, v)
 	}
 	if s.Acknowledged == 0 {
 		t.Errorf("%s, seed %d: no mutation was acknowledged", s.Mode, s.Seed)

@@ -38,7 +38,7 @@ func TestWaitingRequests(t *testing.T) {
 			t.Cleanup(network.CloseIdleConnections)
 			s := &sender{t: t, client: &http.Client{Transport: network, Timeout: testTimeout}}
 			if r := s.send(t.Context(), c.nodes[0], workload.Post("/v1/namespaces", `{"namespace":[%q]}`, workload.Common), ""); !r.success() {
-				t.Fatal(r)
+				t.Fatalf("create namespace returned %v, want success", r)
 			}
 
 			lock, err := c.catalog.BeginTx(t.Context(), nil)
@@ -71,7 +71,7 @@ func TestWaitingRequests(t *testing.T) {
 					first = r
 				}
 				if !r.success() || !r.equal(first) {
-					t.Errorf("the duplicates got %v and %v", first, r)
+					t.Errorf("the duplicates returned %v and %v, want the same success", first, r)
 				}
 			}
 			created := 0
@@ -150,7 +150,7 @@ func (s *sender) checkOtherRequests(c *cluster) {
 		create := workload.Post("/v1/namespaces/"+workload.Common+"/tables", `{"name":%q,"schema":%s}`, n.name, workload.Schema)
 		for r, key := range map[workload.Request]string{list: "", create: uuid.Must(uuid.NewV7()).String()} {
 			if got := s.send(s.t.Context(), n, r, key); !got.success() {
-				s.t.Errorf("%s %s got %v", r.Method, r.Path, got)
+				s.t.Errorf("%s %s returned %v, want success", r.Method, r.Path, got)
 			}
 		}
 	}

@@ -34,11 +34,11 @@ func testExactKeys(t *testing.T, s *objectStore) {
 			key := prefix + name + "/file"
 			check(t, store.Write(t.Context(), s.root+"/"+key, []byte(content)))
 			if keys := s.keys(t, prefix); !slices.Equal(keys, []string{key}) {
-				t.Errorf("the server has written %q", keys)
+				t.Errorf("the bucket has keys %q, want only %q", keys, key)
 			}
 			check(t, store.Write(t.Context(), s.root+"/"+key, []byte(content)))
 			if err := store.Write(t.Context(), s.root+"/"+key, []byte("{}")); !errors.Is(err, fs.ErrExist) {
-				t.Errorf("write other content: %v", err)
+				t.Errorf("Write with different content = %v, want fs.ErrExist", err)
 			}
 			s.readAndDelete(t, store, prefix, name)
 			check(t, s.put(t.Context(), key, []byte(content)))
@@ -75,7 +75,7 @@ func (s *objectStore) readAndDelete(t *testing.T, store *files.Store, prefix, na
 	_, statErr := store.Stat(t.Context(), dir+"/file")
 	found, listErr := store.HasFiles(t.Context(), dir, func(key string) bool { return key != prefix+name+"/file" })
 	if err := errors.Join(readErr, statErr, listErr); err != nil || string(text) != content || !found {
-		t.Errorf("read %q, listed: %v, errors: %v", text, found, err)
+		t.Errorf("read %q, listed = %v, errors = %v; want %q, true and no errors", text, found, err, content)
 	}
 	for range 2 {
 		check(t, store.Delete(t.Context(), dir+"/file"))
@@ -84,7 +84,7 @@ func (s *objectStore) readAndDelete(t *testing.T, store *files.Store, prefix, na
 	_, statErr = store.Stat(t.Context(), dir+"/file")
 	found, listErr = store.HasFiles(t.Context(), dir, nil)
 	if left := s.keys(t, prefix); len(left) > 0 || !fault.Is(readErr, fault.NotFound) || !fault.Is(statErr, fault.NotFound) || found || listErr != nil {
-		t.Errorf("after the deletion: keys: %q, read: %v, stat: %v, listed: %v, %v", left, readErr, statErr, found, listErr)
+		t.Errorf("after Delete: keys = %q, Read = %v, Stat = %v, listed = %v, %v; want the file gone", left, readErr, statErr, found, listErr)
 	}
 }
 
@@ -93,11 +93,11 @@ func testForbiddenKeys(t *testing.T, s *objectStore) {
 	store := files.NewStore(s.goProperties)
 	for _, name := range s.forbidden {
 		if err := store.Write(t.Context(), s.root+"/forbidden/"+name+"/file", []byte(content)); !fault.Is(err, fault.Invalid) {
-			t.Errorf("%q: %v", name, err)
+			t.Errorf("Write in %q = %v, want Invalid", name, err)
 		}
 	}
 	if keys := s.keys(t, "forbidden/"); len(keys) > 0 {
-		t.Errorf("the server has written %q", keys)
+		t.Errorf("the bucket has keys %q, want none", keys)
 	}
 }
 
@@ -111,7 +111,7 @@ func testBackslash(t *testing.T, s *objectStore) {
 		_ = store.Write(t.Context(), s.root+dir+"/new", []byte(content)) // only Google Cloud Storage accepts it
 		check(t, store.Delete(t.Context(), s.root+dir+"/file"))
 		if keys := s.keys(t, "second/"); readErr == nil || !slices.Equal(keys, []string{"second/folder/file"}) {
-			t.Errorf("%s: read: %v, keys: %q", dir, readErr, keys)
+			t.Errorf("%s: Read = %v and keys = %q, want an error and only the original file", dir, readErr, keys)
 		}
 	}
 	// Escaping a control character in the key leaves the backslash in place.
@@ -121,12 +121,12 @@ func testBackslash(t *testing.T, s *objectStore) {
 	_ = store.Write(t.Context(), hidden+"/new", []byte(content))
 	check(t, store.Delete(t.Context(), hidden+"/file"))
 	if keys := s.keys(t, "third/"); readErr == nil || !slices.Equal(keys, []string{"third/folder/a__0x1__/file"}) {
-		t.Errorf("%q: read: %v, keys: %q", hidden, readErr, keys)
+		t.Errorf("%q: Read = %v and keys = %q, want an error and only the original file", hidden, readErr, keys)
 	}
 	// If the store keeps backslashes, an existing table can still use them.
 	check(t, s.put(t.Context(), `kept/a\b/file`, []byte(content)))
 	if slices.Contains(s.keys(t, "kept/"), `kept/a\b/file`) != s.keepsBackslash {
-		t.Fatalf("the store has the keys %q", s.keys(t, "kept/"))
+		t.Fatalf("the bucket has keys %q, want the backslash kept = %v", s.keys(t, "kept/"), s.keepsBackslash)
 	}
 	if s.keepsBackslash {
 		next := s.root + `/kept/a\b/next`

@@ -39,6 +39,6 @@ func testPurgeWithBackslash(t *testing.T, s *objectStore) {
 	}
 	left := slices.DeleteFunc(s.keys(t, "purge/"), func(key string) bool { return !strings.HasSuffix(key, ".parquet") })
 	if !slices.Equal(left, []string{foreign}) {
-		t.Errorf("the purges have left %q", left)
+		t.Errorf("the purges left %q, want only %q", left, foreign)
 	}
 }

@@ -58,11 +58,11 @@ func runSuite(t *testing.T, s *objectStore, dir string, run func(context.Context
 	t.Logf("%+v", report.Summary())
 	for _, r := range report.Results {
 		if r.Status != conformance.Pass && r.Status != conformance.Skipped {
-			t.Errorf("%s/%s: %s: %s", r.Operation, r.Case, r.Status, r.Finding)
+			t.Errorf("case %s/%s has status %s, want pass or skipped: %s", r.Operation, r.Case, r.Status, r.Finding)
 		}
 	}
 	if report.Summary().Pass < 100 || len(s.keys(t, dir+"/")) == 0 {
-		t.Error("the suite has not used the object store")
+		t.Error("the suite did not use the object store")
 	}
 }
 
@@ -81,11 +81,11 @@ func testPyIceberg(t *testing.T, s *objectStore) {
 	cmd.Env = append(cmd.Env, "ONCEBERG_TEST_URL="+s.serve(t, "python").URL, "ONCEBERG_TEST_WAREHOUSE="+s.root+"/python",
 		"ONCEBERG_TEST_STORAGE_KEYS="+toJSON(t, s.pythonProperties))
 	if output := testproc.Output(t, cmd); !strings.Contains(output, " 2 passed") {
-		t.Error(output)
+		t.Errorf("want 2 passed PyIceberg tests, got:\n%s", output)
 	}
 	// PyArrow creates marker objects for directories.
 	if left := slices.DeleteFunc(s.keys(t, "python/"), func(key string) bool { return strings.HasSuffix(key, "/") }); len(left) > 0 {
-		t.Errorf("the purge has left %q", left)
+		t.Errorf("the purge left %q behind", left)
 	}
 }
 

@@ -26,7 +26,7 @@ func TestGoAPI(t *testing.T) {
 		before := filepath.Join(t.TempDir(), "before")
 		run(t, baseline.source, apidiff, "-m", "-w", before, module)
 		if !strings.Contains(readFile(t, before), module+"/cmd/server/catalog.x") { // the name of an entry in a zip file
-			t.Error("apidiff has not read the packages of the server")
+			t.Error("apidiff did not read the server's packages")
 		}
 		changes := run(t, ".", apidiff, "-m", "-incompatible", before, after)
 		changes = removedTestPackage.ReplaceAllString(changes, "")
@@ -86,7 +86,7 @@ func testTeamServer(t *testing.T, baseline release) {
 			run(t, dir, r.binary("gen"), "--spec", filepath.Join(baseline.source, "spec/rest-catalog-open-api.yaml"),
 				"--out=catalog", "--package=catalog", "--router", router)
 			if out := run(t, dir, "go", "test", "-vet=off", "-tags", router, "-v", "."); !strings.Contains(out, "--- PASS: TestRetry") {
-				t.Errorf("%s: %s", router, out)
+				t.Errorf("TestRetry did not pass with router %s:\n%s", router, out)
 			}
 		}
 	}
@@ -100,7 +100,7 @@ func TestMiddlewareServer(t *testing.T) {
 		run(t, dir, r.binary("gen"), "--spec", filepath.Join(baseline.source, "spec/rest-catalog-open-api.yaml"),
 			"--out=catalog", "--package=catalog")
 		if out := run(t, dir, "go", "test", "-vet=off", "-v", "."); !strings.Contains(out, "--- PASS: TestRetry") {
-			t.Errorf("%s: %s", r.commit, out)
+			t.Errorf("TestRetry did not pass with release %s:\n%s", r.commit, out)
 		}
 	}
 }

@@ -95,7 +95,7 @@ func TestStoredData(t *testing.T) {
 			var f fixture
 			check(t, json.Unmarshal([]byte(readFile(t, file)), &f))
 			if len(f.Exchanges) < 20 {
-				t.Fatalf("only %d exchanges", len(f.Exchanges))
+				t.Fatalf("the recording has %d exchanges, want at least 20", len(f.Exchanges))
 			}
 			dsn, warehouse := newDatabase(t, kind), fixedWarehouse(t, name)
 			f.restore(t, dsn, warehouse)
@@ -115,7 +115,7 @@ func checkCommit(t *testing.T, url, namespace string) {
 		Body:    `{"requirements":[],"updates":[{"action":"set-properties","updates":{"upgraded":"yes"}}]}`,
 	})
 	if text := string(got.Response); got.Status != 200 || !strings.Contains(text, "upgraded") || !strings.Contains(text, "9007199254740993") {
-		t.Errorf("commit: %d %s", got.Status, text)
+		t.Errorf("commit returned %d %s, want 200 with the new property and the exact 64-bit ID", got.Status, text)
 	}
 }
 
@@ -159,7 +159,7 @@ func (f fixture) restore(t *testing.T, dsn, warehouse string) {
 	delay := fmt.Sprint("UPDATE iceberg_idempotency_key_meta SET expires_at = expires_at + ", time.Since(f.Recorded).Milliseconds())
 	for _, statement := range append(f.Statements, delay) {
 		if _, err := db.DB.ExecContext(t.Context(), statement); err != nil {
-			t.Fatalf("%s: %v", statement, err)
+			t.Fatalf("execute %s: %v", statement, err)
 		}
 	}
 	for path, content := range f.Files {

@@ -59,14 +59,14 @@ func testOldDataPaths(t *testing.T, old release, l *teamLake, kind string, hasTr
 		t.Helper()
 		got := []bool{l.reaches("hr", "pay", live), l.reaches("sales", "gold", live), l.reaches("sales", "archive", dropped), l.reaches("sales", "own", own)}
 		if want := []bool{true, false, false, hasOwn}; !slices.Equal(got, want) {
-			t.Errorf("%s: the access is %v, not %v", when, got, want)
+			t.Errorf("%s: access = %v, want %v", when, got, want)
 		}
 	}
 	expectListed := func() {
 		t.Helper()
 		if out := l.migrate(current); strings.Count(out, "no credentials for") != 2 ||
 			!strings.Contains(out, w+`/gold" of "sales.gold"`) || !strings.Contains(out, w+`/archive" of "sales.archive"`) {
-			t.Errorf("server migrate prints:\n%s", out)
+			t.Errorf("want server migrate to list sales.gold and sales.archive, got:\n%s", out)
 		}
 	}
 	expectAccess("before the upgrade", false)
@@ -75,7 +75,7 @@ func testOldDataPaths(t *testing.T, old release, l *teamLake, kind string, hasTr
 		l.migrate(releaseOf(t, "86d6441"))
 		oldNode = l.start(releaseOf(t, "86d6441"))
 		if !l.reaches("sales", "archive", dropped) {
-			t.Fatal("86d6441 has not trusted the path")
+			t.Fatal("release 86d6441 did not trust the path")
 		}
 		l.send("hr", "POST", "/hr/tables", fmt.Sprintf(`{"name":"new","properties":{"write.data.path":%q},%s}`, w+"/new", schema))
 		l.put(w + "/new/1")
@@ -90,7 +90,7 @@ func testOldDataPaths(t *testing.T, old release, l *teamLake, kind string, hasTr
 	l.start(current)
 	expectAccess("after the upgrade", true)
 	if hasTrusted && !l.reaches("hr", "new", w+"/new/1") {
-		t.Error("a table of 86d6441 has lost its data path")
+		t.Error("a table created by release 86d6441 lost its data path")
 	}
 	commit := func(node *teamLake, update string) {
 		for _, name := range []string{"gold", "archive", "own"} {
@@ -163,7 +163,7 @@ func (l *teamLake) send(team, method, path, body string) []byte {
 	defer response.Body.Close()
 	text, err := io.ReadAll(response.Body)
 	if err != nil || response.StatusCode >= 300 {
-		l.t.Fatalf("%s %s: %d %s %v", method, path, response.StatusCode, text, err)
+		l.t.Fatalf("%s %s returned %d %s, %v, want success", method, path, response.StatusCode, text, err)
 	}
 	return text
 }

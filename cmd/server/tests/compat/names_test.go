@@ -114,7 +114,7 @@ func testSettings(t *testing.T, baseline release) {
 		}
 	}
 	if used := strings.Count(testproc.Output(t, cmd), "# ONCEBERG_"); used < 50 {
-		t.Errorf("the server uses %d of %d variables", used, len(cmd.Env))
+		t.Errorf("the server uses %d of %d variables, want at least 50", used, len(cmd.Env))
 	}
 }
 

@@ -73,7 +73,7 @@ func (m measuredTable) commit(b *testing.B, updates string) exchange {
 		Request: "POST /v1/namespaces/n/tables/t", Body: `{"requirements":[],"updates":[` + updates + `]}`, Key: uuid.Must(uuid.NewV7()).String(),
 	})
 	if e.Status != 200 {
-		b.Fatalf("%d %s", e.Status, e.Response)
+		b.Fatalf("commit returned %d %s, want 200", e.Status, e.Response)
 	}
 	return e
 }

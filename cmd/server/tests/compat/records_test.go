@@ -39,7 +39,7 @@ func TestRecordsWithMetadata(t *testing.T) {
 				Body: `{"name":"encrypted","stage-create":true,"properties":{"format-version":"3","encryption.key-id":"k"},` + schema + `}`,
 			})
 			if got := send(t, oldNode, staged); got.Status != 500 {
-				t.Errorf("the old node replays a part of a staged table: %d %s", got.Status, got.Response)
+				t.Errorf("the old node replayed the staged table with %d %s, want 500", got.Status, got.Response)
 			}
 			checkSameResponses(t, newNode, []exchange{staged})
 
@@ -56,7 +56,7 @@ func sendWithMetadata(t *testing.T, url, namespace string) []exchange {
 	post := func(path, body string) (metadataLocation string) {
 		e := send(t, url, exchange{Request: "POST /v1/namespaces/" + namespace + path, Body: body, Key: uuid.Must(uuid.NewV7()).String()})
 		if e.Status != 200 {
-			t.Fatalf("%s: %d %s", e.Request, e.Status, e.Response)
+			t.Fatalf("%s returned %d %s, want 200", e.Request, e.Status, e.Response)
 		}
 		exchanges = append(exchanges, e)
 		_, rest, _ := strings.Cut(string(e.Response), `"metadata-location":"`)

@@ -59,7 +59,7 @@ func sendMutations(t *testing.T, url, namespace string) (exchanges []exchange) {
 		t.Helper()
 		e := send(t, url, exchange{Request: fill.Replace(request), Body: fill.Replace(body), Key: uuid.Must(uuid.NewV7()).String()})
 		if e.Status != status {
-			t.Fatalf("%s: %d %s", e.Request, e.Status, e.Response)
+			t.Fatalf("%s returned %d %s, want %d", e.Request, e.Status, e.Response, status)
 		}
 		exchanges = append(exchanges, e)
 	}
@@ -91,7 +91,7 @@ func sendReads(t *testing.T, url, namespace string) (exchanges []exchange) {
 	} {
 		e := send(t, url, exchange{Request: "GET /v1/namespaces" + strings.ReplaceAll(path, "NS", namespace)})
 		if e.Status != 200 {
-			t.Fatalf("%s: %d %s", e.Request, e.Status, e.Response)
+			t.Fatalf("%s returned %d %s, want 200", e.Request, e.Status, e.Response)
 		}
 		exchanges = append(exchanges, e)
 	}
@@ -122,7 +122,7 @@ func checkSameResponses(t *testing.T, url string, exchanges []exchange) {
 		if want.Body != "" {
 			want.Body = `{"other":1,` + want.Body[1:]
 			if got = send(t, url, want); got.Status != 422 {
-				t.Errorf("%s with another body: %d", want.Request, got.Status)
+				t.Errorf("%s with another body returned %d, want 422", want.Request, got.Status)
 			}
 		}
 	}

@@ -124,11 +124,11 @@ func (p *starterProject) checkDataAndPermissions() {
 	for path, stored := range p.stored {
 		got := p.expect(bob, "GET "+path, "", http.StatusOK)
 		if !reflect.DeepEqual(testkit.Decode[loaded](t, got), testkit.Decode[loaded](t, stored)) {
-			t.Errorf("%s has changed from\n%s\nto\n%s", path, stored, got)
+			t.Errorf("%s changed from\n%s\nto\n%s", path, stored, got)
 		}
 	}
 	if got := p.expect(bob, "GET /v1/namespaces/sales", "", http.StatusOK); !strings.Contains(got, `"owner":"alice"`) {
-		t.Errorf("the namespace has lost its property: %s", got)
+		t.Errorf("the namespace lost its property: %s", got)
 	}
 	// Without its record, the retry would get 409.
 	p.expect(alice, "POST /v1/namespaces", salesRequest, http.StatusOK, "Idempotency-Key", p.key)

@@ -34,7 +34,7 @@ func TestUpgradeOfInit(t *testing.T) {
 				{"action":"add-snapshot","snapshot":{"snapshot-id":%[1]d,"sequence-number":%[1]d,"timestamp-ms":1,"manifest-list":"%[1]d.avro",
 				"summary":{"operation":"append"}}},{"action":"set-snapshot-ref","ref-name":"main","type":"branch","snapshot-id":%[1]d}]}`, commits))
 			if strings.Count(got, ".avro") != commits || strings.Count(got, "bucket[") != commits {
-				t.Errorf("after %d commits: %s", commits, got)
+				t.Errorf("want %d snapshots and bucket partition fields, one per commit, in %s", commits, got)
 			}
 		})
 	}

@@ -77,7 +77,7 @@ func (p *starterProject) patch() {
 	p.Save("views.go", strings.Replace(views, "\tview, err := metadata.CreateView", teamLine+"\tview, err := metadata.CreateView", 1))
 	p.Follow(steps)
 	if !strings.Contains(manual.Read(p.t, p.Folder, "views.go"), teamLine) {
-		p.t.Error("the patch has removed a line of the team")
+		p.t.Error("the patch removed the team's line")
 	}
 	p.RestartServer()
 }
@@ -181,7 +181,7 @@ func (p *starterProject) checkPromisedFeatures() {
 	for kind, body := range map[string]string{"tables": `{"name":"t",` + schema + `}`, "views": viewRequest} {
 		got := p.expect(alice, "POST /v1/namespaces/gold/"+kind, body, http.StatusOK)
 		if !strings.Contains(got, `"location":"`+inside+"/") {
-			t.Errorf("new %s are not in the location of their namespace: %s", kind, got)
+			t.Errorf("new %s are not inside their namespace's location: %s", kind, got)
 		}
 	}
 }

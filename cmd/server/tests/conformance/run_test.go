@@ -57,7 +57,7 @@ func send(t *testing.T, method, url, body string) []byte {
 	defer response.Body.Close()
 	text, err := io.ReadAll(response.Body)
 	if err != nil || response.StatusCode != http.StatusOK {
-		t.Fatalf("%s %s: %s, %v: %s", method, url, response.Status, err, text)
+		t.Fatalf("%s %s returned %s, %v, want 200: %s", method, url, response.Status, err, text)
 	}
 	return text
 }
@@ -99,13 +99,13 @@ func TestCleanUp(t *testing.T) {
 			report, err := conformance.Run(t.Context(), conformance.Target{URL: server.URL, Token: faulty.Token},
 				conformance.Options{Only: []string{"createNamespace/refusal", "*Table/replay", "*Table/undone"}})
 			if err != nil || report.ExitCode() != conformance.ExitPass || len(report.Leftovers) > 0 {
-				t.Errorf("%v, %+v", err, report)
+				t.Errorf("Run returned error %v and report %+v, want a pass without leftovers", err, report)
 			}
 		})
 	}
 	runs.Wait()
 	if names := namespaces(t, server.URL); !slices.Equal(names, []string{"conform_existing"}) {
-		t.Errorf("the server has the namespaces %q", names)
+		t.Errorf("namespaces = %q, want only conform_existing", names)
 	}
 	testkit.Wait(t, "the deletion of all files", func() bool { return countFiles(t, server.Warehouse) == 0 })
 }
@@ -173,10 +173,11 @@ func TestInterrupt(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !report.Interrupted || report.ExitCode() != conformance.ExitInconclusive || report.Summary().Skipped != len(report.Results) {
-		t.Errorf("interrupted: %v, exit code %d, %+v", report.Interrupted, report.ExitCode(), report.Summary())
+		t.Errorf("got interrupted = %v, exit code %d and %+v; want an interrupted, inconclusive run with every case skipped",
+			report.Interrupted, report.ExitCode(), report.Summary())
 	}
 	if names := namespaces(t, catalog); len(names) > 0 || len(report.Leftovers) > 0 {
-		t.Errorf("the namespaces %q remain, the report contains %q", names, report.Leftovers)
+		t.Errorf("namespaces %q remain and the report lists leftovers %q, want none", names, report.Leftovers)
 	}
 }
 
@@ -196,7 +197,8 @@ func TestUnreachableServer(t *testing.T) {
 	})
 	s := report.Summary()
 	if report.Unreachable == "" || report.ExitCode() != conformance.ExitInconclusive || s.Fail+s.Inconclusive > 0 || s.Pass == 0 {
-		t.Errorf("unreachable: %q, exit code %d, %+v", report.Unreachable, report.ExitCode(), s)
+		t.Errorf("got unreachable = %q, exit code %d and %+v; want an unreachable, inconclusive run with only passed and skipped cases",
+			report.Unreachable, report.ExitCode(), s)
 	}
 }
 
@@ -253,13 +255,13 @@ func TestPartialServer(t *testing.T) {
 			report := run(t, startPartial(t, test.endpoints...), conformance.Options{Only: []string{"server", "createTable"}, Parallel: 8})
 			for _, r := range report.Results {
 				if r.Status == conformance.Fail || r.Status == conformance.Inconclusive {
-					t.Errorf("%s/%s: %s: %s", r.Operation, r.Case, r.Status, r.Finding)
+					t.Errorf("case %s/%s has status %s, want neither failed nor inconclusive: %s", r.Operation, r.Case, r.Status, r.Finding)
 				}
 			}
 			for _, name := range test.skipped {
 				operation, id, _ := strings.Cut(name, "/")
 				if r := report.Result(operation, id); r.Status != conformance.Skipped || !strings.Contains(r.Finding, "does not advertise") {
-					t.Errorf("%s: %s: %s", name, r.Status, r.Finding)
+					t.Errorf("case %s has status %s and finding %q, want it skipped as not advertised", name, r.Status, r.Finding)
 				}
 			}
 			if got := report.ExitCode(); got != test.exitCode {
@@ -282,11 +284,11 @@ func TestSecondPrincipal(t *testing.T) {
 		t.Fatal(err)
 	}
 	if r := report.Results[0]; r.Status != conformance.Inconclusive || !strings.Contains(r.Finding, "needs the same permissions as the first") {
-		t.Errorf("%s: %s", r.Status, r.Finding)
+		t.Errorf("got status %s and finding %q, want inconclusive because the second principal lacks permissions", r.Status, r.Finding)
 	}
 	target.SecondToken = "unknown"
 	if _, err := conformance.Run(t.Context(), target, conformance.Options{}); err == nil || !strings.Contains(err.Error(), "rejects the second token") {
-		t.Errorf("error with an unknown second token: %v", err)
+		t.Errorf("Run with an unknown second token = %v, want an error about that token", err)
 	}
 }
 
@@ -297,19 +299,19 @@ func TestTarget(t *testing.T) {
 	tokens := map[string]string{"id": faulty.Token, "second": faulty.OtherToken}
 	server := testkit.Intercept(t, catalog, func(w http.ResponseWriter, r *http.Request, next faultproxy.Upstream) {
 		if got := r.Header.Get("X-Realm"); got != "east" {
-			t.Errorf("%s %s has the X-Realm %q", r.Method, r.URL, got)
+			t.Errorf("%s %s has X-Realm %q, want east", r.Method, r.URL, got)
 		}
 		if r.URL.Path == "/deep/catalog/v1/oauth/tokens" {
 			token := tokens[r.PostFormValue("client_id")]
 			if token == "" || r.PostFormValue("client_secret") != "se:cret" || r.PostFormValue("scope") != "catalog" {
-				t.Errorf("the token request is %v", r.PostForm)
+				t.Errorf("token request form = %v, want the client's ID, secret and scope", r.PostForm)
 			}
 			_, _ = io.WriteString(w, `{"access_token":"`+token+`","token_type":"bearer"}`)
 			return
 		}
 		if r.URL.Path == "/deep/catalog/v1/config" {
 			if got := r.URL.Query().Get("warehouse"); got != "big one" {
-				t.Errorf("the warehouse is %q", got)
+				t.Errorf(`warehouse = %q, want "big one"`, got)
 			}
 			_, _ = io.WriteString(w, `{"defaults":{"prefix":"west"},"overrides":{"prefix":"east/one"},"idempotency-key-lifetime":"PT30M"}`)
 			return
@@ -328,6 +330,6 @@ func TestTarget(t *testing.T) {
 		Header:      http.Header{"X-Realm": {"east"}},
 	}, conformance.Options{Only: []string{"createNamespace/replay", "createNamespace/other-principal"}})
 	if err != nil || report.Summary().Pass != 2 {
-		t.Errorf("%v, %+v", err, report)
+		t.Errorf("Run returned error %v and report %+v, want 2 passed cases", err, report)
 	}
 }

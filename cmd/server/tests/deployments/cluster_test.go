@@ -63,11 +63,12 @@ func TestCluster(t *testing.T) {
 			}
 			for _, r := range report.Results {
 				if t.Logf("%s in %v: %s", r.Case, r.Duration, r.Finding); r.Status != test.want {
-					t.Error(describe(r))
+					t.Errorf("%s; want status %s", describe(r), test.want)
 				}
 			}
 			if report.Restarts < len(processes) || report.Leftovers != nil {
-				t.Errorf("%d restarts, leftovers: %q", report.Restarts, report.Leftovers)
+				t.Errorf("got %d restarts and leftovers %q, want at least %d restarts and no leftovers",
+					report.Restarts, report.Leftovers, len(processes))
 			}
 		})
 	}

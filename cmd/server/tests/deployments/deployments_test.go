@@ -75,14 +75,14 @@ func TestDeployments(t *testing.T) {
 			for _, r := range report.Results {
 				canSkip := r.Operation == "fetchScanTasks" || slices.Contains(skipped[r.Case], r.Operation)
 				if r.Status != conformance.Pass && (r.Status != conformance.Skipped || !canSkip) {
-					t.Error(describe(r))
+					t.Errorf("case did not pass: %s", describe(r))
 				}
 				if strings.Contains(r.Finding, "not tested with") {
-					t.Error(describe(r))
+					t.Errorf("case was only partly tested: %s", describe(r))
 				}
 			}
 			if len(report.Leftovers) > 0 || report.Interrupted {
-				t.Errorf("leftovers: %q, interrupted: %v", report.Leftovers, report.Interrupted)
+				t.Errorf("got leftovers %q and interrupted = %v, want neither", report.Leftovers, report.Interrupted)
 			}
 		})
 	}
@@ -123,11 +123,11 @@ func TestCatalog(t *testing.T) {
 				// The server has no functions.
 				excused := strings.Contains(r.Operation, "Function")
 				if r.Status != conformance.Pass && !excused {
-					t.Error(describe(r))
+					t.Errorf("case did not pass: %s", describe(r))
 				}
 			}
 			if len(report.Leftovers) > 0 {
-				t.Errorf("leftovers: %q", report.Leftovers)
+				t.Errorf("leftovers = %q, want none", report.Leftovers)
 			}
 		})
 	}
@@ -197,7 +197,7 @@ func TestLifetime(t *testing.T) {
 				Only: []string{"server/lifetime*"}, LifetimeWait: 8 * time.Second, Timeout: time.Hour, RetryTimeout: time.Hour,
 			})
 			if report.Summary().Pass != 3 || report.Lifetime != "PT8S" {
-				t.Errorf("lifetime %s: %+v", report.Lifetime, report.Results)
+				t.Errorf("got lifetime %s and results %+v, want PT8S and 3 passed cases", report.Lifetime, report.Results)
 			}
 		})
 	}
@@ -211,7 +211,7 @@ func TestServersWithSeparateRecords(t *testing.T) {
 	report := run(t, url, conformance.Options{Only: []string{"createTable/replay", "updateTable/concurrent"}, Parallel: 1})
 	for _, r := range report.Results {
 		if !r.FailsRun() {
-			t.Errorf("%s/%s: %s", r.Operation, r.Case, r.Status)
+			t.Errorf("case %s/%s has status %s, want it to fail the run", r.Operation, r.Case, r.Status)
 		}
 	}
 }

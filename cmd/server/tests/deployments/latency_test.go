@@ -33,14 +33,14 @@ func TestDistance(t *testing.T) {
 				}
 				t.Logf("%v in each direction: %v, %+v", delay, time.Since(started).Round(time.Second), report.Summary())
 				if len(report.Leftovers) > 0 {
-					t.Errorf("leftovers: %q", report.Leftovers)
+					t.Errorf("leftovers = %q, want none", report.Leftovers)
 				}
 				return report.Results
 			}
 			near := runAt(0)
 			for i, far := range runAt(*latency) {
 				if far.Status != near[i].Status {
-					t.Errorf("%s on loopback, but %s", near[i].Status, describe(far))
+					t.Errorf("got %s on loopback, but with latency: %s", near[i].Status, describe(far))
 				}
 			}
 		})

@@ -65,11 +65,11 @@ func TestNginx(t *testing.T) {
 		t.Logf("%+v in %v", report.Summary(), report.Duration)
 		for _, r := range report.Results {
 			if r.Status == conformance.Fail || r.Status == conformance.Inconclusive {
-				t.Error(describe(r))
+				t.Errorf("case failed or was inconclusive: %s", describe(r))
 			}
 		}
 		if report.ExitCode() != conformance.ExitPass || len(report.Leftovers) > 0 {
-			t.Errorf("exit code %d, leftovers %q", report.ExitCode(), report.Leftovers)
+			t.Errorf("got exit code %d and leftovers %q, want a pass without leftovers", report.ExitCode(), report.Leftovers)
 		}
 	}
 	countLogged := func(fact string) int {
@@ -89,7 +89,7 @@ func TestNginx(t *testing.T) {
 			break
 		}
 		if runs == 10 {
-			t.Fatal("nginx has closed no idle connection")
+			t.Fatal("nginx never closed an idle connection")
 		}
 	}
 	check(conformance.Run(t.Context(), target, conformance.Options{Strict: true, Pause: time.Second}))
@@ -103,7 +103,7 @@ func TestNginx(t *testing.T) {
 		count := countLogged(fact)
 		t.Logf("%d requests with %s", count, fact)
 		if count == 0 {
-			t.Errorf("the log of nginx lacks %q", fact)
+			t.Errorf("the nginx log lacks %q", fact)
 		}
 	}
 }

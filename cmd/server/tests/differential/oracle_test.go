@@ -91,7 +91,7 @@ func startJava(t *testing.T) *oracle {
 func (o *oracle) call(functionAndArguments ...string) (string, error) {
 	var result struct{ Value, Error string }
 	if err := errors.Join(o.calls.Encode(functionAndArguments), o.results.Decode(&result)); err != nil {
-		o.t.Fatalf("%.200q: the process has ended: %v", functionAndArguments, err)
+		o.t.Fatalf("call %.200q: the process exited: %v", functionAndArguments, err)
 	}
 	if result.Error != "" {
 		return "", errors.New(result.Error)

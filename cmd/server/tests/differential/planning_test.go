@@ -101,14 +101,15 @@ func TestPlanning(t *testing.T) {
 		for _, name := range []string{"Java", "PyIceberg"} { // Java also writes the table
 			results, err := clients[name].call("scan table", url, strconv.Itoa(seed))
 			if err != nil {
-				t.Errorf("seed %d: %s: %v", seed, name, err)
+				t.Errorf("seed %d: scan with %s: %v", seed, name, err)
 				break
 			}
 			reported := false
 			for _, s := range decode[[]scan](results) {
 				if counts[name+": "+cmp.Or(s.outcome(), "FAULT")]++; s.outcome() == "" && !reported {
 					reported = true
-					t.Errorf("seed %d: %s: %s %s\nold schema: %v; lost %d; missing %q; further %q\n%s", seed, name, s.Server.Error, s.Filter, s.OldSchema, s.Lost,
+					t.Errorf("seed %d: %s reads different rows with the server's plan: error %s, filter %s\nold schema: %v; lost %d; missing %q; extra %q\n%s",
+						seed, name, s.Server.Error, s.Filter, s.OldSchema, s.Lost,
 						without(s.Client.Rows, s.Server.Rows), without(s.Server.Rows, s.Client.Rows), strings.Join(strings.Fields(s.Table), " "))
 				}
 			}

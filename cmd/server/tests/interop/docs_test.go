@@ -71,7 +71,7 @@ func TestDocumentedVersions(t *testing.T) {
 	t.Parallel()
 	pyspark := regexp.MustCompile(`pyspark==\S+`).FindString(repositoryFile(t, "tests/clients/"+interop.Spark.Requirements))
 	if line := "\npip install " + pyspark + "\n"; !strings.Contains(clientsSection(t, "Spark"), line) {
-		t.Errorf("the section on Spark lacks %q", line)
+		t.Errorf("the Spark section lacks %q", line)
 	}
 	for _, e := range engineRows {
 		file, pattern := "tests/clients/"+e.Requirements, e.Name+`\S*==(\d+\.\d+)`
@@ -99,7 +99,7 @@ func TestDocumentedFlink(t *testing.T) {
 		t.Errorf("the title is %q, want %q", flinkTitle, want)
 	}
 	if jar := library[1] + "-" + library[3] + ".jar"; !strings.Contains(clientsSection(t, "Flink"), jar) {
-		t.Errorf("the section on Flink lacks %s", jar)
+		t.Errorf("the Flink section lacks %s", jar)
 	}
 
 	var rows []string

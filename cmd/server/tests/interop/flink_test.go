@@ -156,7 +156,7 @@ func testFlinkSnippet(t *testing.T, flink *session) {
 	}
 	slices.Sort(result.IDs)
 	if !slices.Equal(result.IDs, []int{1, 2, 3}) {
-		t.Errorf("the snippet gives %+v, want the IDs 1, 2 and 3", result)
+		t.Errorf("the snippet returned %+v, want IDs 1, 2 and 3", result)
 	}
 }
 

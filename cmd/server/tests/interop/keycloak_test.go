@@ -46,7 +46,7 @@ func TestKeycloak(t *testing.T) {
 		return status
 	}
 	if got := fmt.Sprint(list(k.Token(t, alice)), list(k.Token(t, bob)), list(k.Token(t, carol))); got != "200 403 200" {
-		t.Fatalf("a principal with rights, one without, and one with a role have got %s\n%s", got, server.Log.Tail())
+		t.Fatalf("principals with permission, without it, and with a role got %s, want 200 403 200\n%s", got, server.Log.Tail())
 	}
 	expired := k.Token(t, brief)
 	testkit.Wait(t, "the end of a token", func() bool { return list(expired) == http.StatusUnauthorized })
@@ -68,7 +68,7 @@ func TestKeycloak(t *testing.T) {
 	old := k.Token(t, alice)
 	var providers []struct{ ID, ProviderID, ParentID string }
 	if err := json.Unmarshal([]byte(k.Manage(t, http.MethodGet, "/components?name=rsa-generated", "")), &providers); err != nil || len(providers) != 1 {
-		t.Fatalf("the realm has the keys %v: %v", providers, err)
+		t.Fatalf("realm key providers = %v, %v, want exactly one", providers, err)
 	}
 	list(old) // the server has cached the keys from before the rotation
 	k.Manage(t, http.MethodPost, "/components", fmt.Sprintf(`{"name": "next", "providerId": "rsa-generated", "providerType": "org.keycloak.keys.KeyProvider",
@@ -76,11 +76,11 @@ func TestKeycloak(t *testing.T) {
 	renewed := k.Token(t, alice)
 	testkit.Wait(t, "the new key", func() bool { return list(renewed) == http.StatusOK }) // the server fetches the keys at most once a second
 	if status := list(old); status != http.StatusOK {
-		t.Errorf("after a new key was added, the old token has got %d", status)
+		t.Errorf("after a new key was added, the old token got %d, want 200", status)
 	}
 	k.Manage(t, http.MethodDelete, "/components/"+providers[0].ID, "")
 	testkit.Wait(t, "the refusal of the removed key", func() bool { return server.Signal(syscall.SIGHUP) == nil && list(old) == http.StatusUnauthorized })
 	if status := list(renewed); status != http.StatusOK {
-		t.Errorf("after the old key was removed, the new token has got %d", status)
+		t.Errorf("after the old key was removed, the new token got %d, want 200", status)
 	}
 }

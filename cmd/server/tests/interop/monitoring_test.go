@@ -54,7 +54,7 @@ scrape_configs: [{job_name: catalog, static_configs: [{targets: [%q]}]}]
 	hasResult := func(query string) bool {
 		status, text := testkit.Call(t, http.MethodGet, "http://"+listen+"/api/v1/query?query="+url.QueryEscape(query), "")
 		if status != http.StatusOK {
-			t.Fatalf("%s: %d %s", query, status, text)
+			t.Fatalf("query %s returned %d %s, want 200", query, status, text)
 		}
 		return !strings.Contains(text, `"result":[]`)
 	}
@@ -66,7 +66,7 @@ scrape_configs: [{job_name: catalog, static_configs: [{targets: [%q]}]}]
 	testkit.Wait(t, "the replay", func() bool { return hasResult(`onceberg_idempotency_events_total{outcome="replayed"} == 1`) })
 	testkit.Wait(t, "the alert", func() bool { return hasResult(`ALERTS{alertname="OncebergKeysReused",alertstate="firing"}`) })
 	if hasResult(`ALERTS{alertname!="OncebergKeysReused",alertstate="firing"}`) {
-		t.Error("another alert fires too")
+		t.Error("an alert other than OncebergKeysReused is firing")
 	}
 	for title, query := range dashboardQueries(t) {
 		if hasResult(query) || mayBeEmpty.MatchString(query) {
@@ -80,7 +80,7 @@ scrape_configs: [{job_name: catalog, static_configs: [{targets: [%q]}]}]
 	// Prometheus 3 offers to accept names with dots. Our alerts need the names with underscores.
 	const accept = "application/openmetrics-text;version=1.0.0;escaping=allow-utf-8;q=0.5,text/plain;version=1.0.0;escaping=allow-utf-8;q=0.4"
 	if _, text := testkit.Call(t, http.MethodGet, server+"/metrics", "", "Accept", accept); !strings.Contains(text, "\nonceberg_idempotency_events_total{") {
-		t.Errorf("with the header Accept of Prometheus 3:\n%.1000s", text)
+		t.Errorf("the events counter is missing with Prometheus 3's Accept header:\n%.1000s", text)
 	}
 }
 
@@ -127,7 +127,7 @@ service: {pipelines: {traces: {receivers: [otlp], exporters: [debug]}}}
 		return err == nil && response.Body.Close() == nil
 	})
 	if err != nil {
-		t.Fatal(err, collector.Log.Tail())
+		t.Fatalf("wait for the collector: %v\n%s", err, collector.Log.Tail())
 	}
 	export := func(endpoint string) (log string) {
 		address, server := startServer(t, "--tracing.otlp-endpoint="+endpoint)
@@ -139,11 +139,11 @@ service: {pipelines: {traces: {receivers: [otlp], exporters: [debug]}}}
 	}
 	for i, path := range []string{"", "/", "/v1/traces"} {
 		if log := export("http://" + overHTTP + path); strings.Contains(log, "failed to export") {
-			t.Fatalf("with the path %q: %s", path, log)
+			t.Fatalf("export with path %q failed: %s", path, log)
 		}
 		testkit.Wait(t, "the span with the path "+path, func() bool { return strings.Count(collector.Log.String(), ": idempotency executed") > i })
 	}
 	if log := export("http://" + overGRPC); !strings.Contains(log, "tracing.otlp-endpoint is an OTLP/HTTP endpoint") {
-		t.Errorf("the log does not explain why the port for gRPC fails: %s", log)
+		t.Errorf("the log does not explain why the gRPC port fails: %s", log)
 	}
 }

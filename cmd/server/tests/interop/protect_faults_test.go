@@ -112,7 +112,7 @@ func (s *plainServer) change(handle plaincatalog.Handler, name plaincatalog.Name
 // storage credentials.
 func (s *plainServer) checkAfterFault() {
 	if s.matches.Load() <= s.fault.skips || s.isArmed.Load() {
-		s.t.Errorf("%s: the fault has not occurred", s.name)
+		s.t.Errorf("%s: the fault never fired", s.name)
 	}
 	if !s.isProtected {
 		return
@@ -129,7 +129,7 @@ func (s *plainServer) checkAfterFault() {
 	var sizes []int
 	for _, outcome := range outcomes {
 		if sizes = append(sizes, len(outcome)); len(outcome) > 10_000 || strings.Contains(outcome, testminio.SecretKey) {
-			s.t.Errorf("%s: a record has %d bytes: %.1000q", s.name, len(outcome), outcome)
+			s.t.Errorf("%s: a record has %d bytes, want at most 10000 and no secret key: %.1000q", s.name, len(outcome), outcome)
 		}
 	}
 	s.t.Logf("%s: %d attempts; bytes of the stored outcomes: %v", s.name, s.matches.Load()-s.fault.skips, sizes)

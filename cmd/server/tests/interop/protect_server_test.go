@@ -87,7 +87,7 @@ func (s *plainServer) newTableDir() string {
 
 func (s *plainServer) report(err error) {
 	if err != nil {
-		s.t.Errorf("%s: %v", s.name, err)
+		s.t.Errorf("server %s failed: %v", s.name, err)
 	}
 }
 

@@ -95,7 +95,7 @@ func logIn(t *testing.T, name, server string, connect connector) login {
 		next.ServeHTTP(w, r)
 	}))
 	if err := listTables(); err != nil {
-		t.Fatalf("%s: %v", name, err)
+		t.Fatalf("list tables with %s: %v", name, err)
 	}
 	return login{name: name, server: server, firstToken: token.Header(t), listTables: listTables}
 }

@@ -74,7 +74,7 @@ func withoutStorageKeys(t *testing.T) []string {
 // wrongEndpoint returns a URL that fails the test if it gets a request.
 func wrongEndpoint(t *testing.T) string {
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		t.Errorf("a client has not used the vended endpoint: %s %s", r.Method, r.URL.Path)
+		t.Errorf("a client did not use the vended endpoint: %s %s", r.Method, r.URL.Path)
 		w.WriteHeader(http.StatusBadRequest)
 	}))
 	t.Cleanup(s.Close)

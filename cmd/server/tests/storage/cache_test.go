@@ -112,7 +112,7 @@ func testSharedRead(t *testing.T, l *lake) {
 	})
 	load := func() {
 		if r := s.do("GET", tables+"/t", ""); r.status != 200 {
-			t.Error(r.text)
+			t.Errorf("load returned %s, want 200", r.text)
 		}
 	}
 	var first sync.WaitGroup
@@ -149,7 +149,7 @@ func testWorkLimit(t *testing.T, l *lake) {
 		s.must(503, "POST", tables, body, key),
 	} {
 		if r.header.Get("Retry-After") == "" {
-			t.Error(r.text)
+			t.Errorf("response %s has no Retry-After header", r.text)
 		}
 	}
 	testkit.Wait(t, "the causes in the log", func() bool { return strings.Count(s.log.String(), "the setting limits.work allows") >= 3 })

@@ -74,14 +74,14 @@ func testCredentials(t *testing.T, l *lake) {
 		}
 		// Without the slash, Java would also use them for files in location+"2".
 		if prefix := r.Credentials[0].Prefix; prefix != location+"/" {
-			t.Errorf("the prefix is %s", prefix)
+			t.Errorf("credentials prefix = %s, want %s/", prefix, location)
 		}
 		config := r.Credentials[0].Config
 		expires, _ := strconv.ParseInt(config["s3.session-token-expires-at-ms"], 10, 64)
 		if left := time.Until(time.UnixMilli(expires)); left < 45*time.Minute || left > time.Hour ||
 			config["s3.endpoint"] != string(l.proxy.Endpoint)+"/" || config["client.region"] != testminio.Region ||
 			strings.Contains(r.text, testminio.SecretKey) {
-			t.Error(r.text)
+			t.Errorf("got %s, want credentials valid for 45 to 60 minutes, with the endpoint and region and without the server's secret key", r.text)
 		}
 		secrets = append(secrets, config["s3.secret-access-key"], config["s3.session-token"])
 	}
@@ -146,10 +146,10 @@ func testSpecialCharacters(t *testing.T, l *lake) {
 	}
 	for i, dir := range []string{"*", "?", "${aws:username}", "${*}"} {
 		if r := s.must(200, "POST", tables, newTable(fmt.Sprint(i), at(l.warehouse+"/"+dir)), delegation); len(r.Credentials) > 0 {
-			t.Errorf("%s has credentials", dir)
+			t.Errorf("got credentials for %s, want none", dir)
 		}
 		if r := s.must(403, "GET", fmt.Sprint(tables, "/", i, "/credentials"), ""); !strings.Contains(r.text, "cannot contain a literal") {
-			t.Error(r.text)
+			t.Errorf("403 body = %s, want it to name the character that a policy cannot contain", r.text)
 		}
 	}
 }
@@ -167,7 +167,7 @@ func testDirs(t *testing.T, l *lake) {
 	for ; move(moves).status == 200; moves++ {
 	}
 	if r := move(moves); moves < 5 || r.status != 400 || !strings.Contains(r.text, "too long") {
-		t.Errorf("after %d moves: %d %s", moves, r.status, r.text)
+		t.Errorf("after %d moves, got %d %s; want a 400 for a policy that is too long, after at least 5 moves", moves, r.status, r.text)
 	}
 	for _, r := range []response{s.must(200, "GET", tables+"/t", "", delegation), s.must(200, "GET", tables+"/t/credentials", "")} {
 		for _, dir := range []string{first, other + "/data", fmt.Sprint(first, "-", moves-1)} {
@@ -179,7 +179,7 @@ func testDirs(t *testing.T, l *lake) {
 	release := exec.Command(buildServer(t), "release-claim", "--data-folder", l.dir, "--catalog.warehouse", l.warehouse, l.proxy.Flag(), first)
 	release.Env = []string{"HOME=" + t.TempDir(), "AWS_EC2_METADATA_DISABLED=true"}
 	if out := testproc.Output(t, release); !strings.Contains(out, "released") || move(moves).status != 200 {
-		t.Errorf("the release has freed no room: %s", out)
+		t.Errorf("release-claim did not make room for another move: %s", out)
 	}
 
 	// MinIO accepts the longest policy that the server sends.

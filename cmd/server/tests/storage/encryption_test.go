@@ -38,7 +38,7 @@ func testEncryption(t *testing.T, l *lake) {
 		store := files.NewStore(properties)
 		check(t, store.Write(t.Context(), l.warehouse+"/new", []byte("{}")))
 		if got, err := store.Read(t.Context(), plain); string(got) != "rows" {
-			t.Errorf("%s: a file without encryption: %q, %v", c.kind, got, err)
+			t.Errorf(`%s: Read of an unencrypted file = %q, %v, want "rows"`, c.kind, got, err)
 		}
 	}
 }

@@ -114,7 +114,7 @@ func testStall(t *testing.T, l *lake) {
 	case err := <-stopped:
 		check(t, err)
 	case <-time.After(25 * time.Second): // shorter than the storage call timeout
-		t.Error("the server does not end")
+		t.Error("timed out waiting for the server to exit")
 	}
 }
 
@@ -136,12 +136,12 @@ func testNoDeadline(t *testing.T, l *lake) {
 	} {
 		calls.Go(func() {
 			if err := call(); !fault.Is(err, fault.Unavailable) {
-				t.Errorf("%s: %v", name, err)
+				t.Errorf("%s = %v, want Unavailable", name, err)
 			}
 		})
 	}
 	if store.Delete(t.Context(), silent) == nil {
-		t.Error("delete: no error")
+		t.Error("Delete succeeded, want an error")
 	}
 	calls.Wait()
 }
@@ -171,10 +171,10 @@ func checkWriteOnce(t *testing.T, l *lake) {
 	store, file := l.store(), l.warehouse+"/once"
 	check(t, store.Write(t.Context(), file, []byte("12")))
 	if err := store.Write(t.Context(), file, []byte("1")); !errors.Is(err, fs.ErrExist) {
-		t.Errorf("second write: %v", err)
+		t.Errorf("second Write = %v, want fs.ErrExist", err)
 	}
 	if got, err := store.Read(t.Context(), file); string(got) != "12" {
-		t.Errorf("read %q, %v", got, err)
+		t.Errorf(`Read = %q, %v, want "12"`, got, err)
 	}
 }
 
@@ -184,13 +184,13 @@ func testMissingFile(t *testing.T, l *lake) {
 	file := s.create("t").File
 	check(t, l.store().Delete(t.Context(), file))
 	if _, err := l.store().Stat(t.Context(), file); !fault.Is(err, fault.NotFound) {
-		t.Errorf("stat: %v", err)
+		t.Errorf("Stat = %v, want NotFound", err)
 	}
 	for _, c := range [][3]string{
 		{"GET", "", ""}, {"GET", "/credentials", ""}, {"POST", "", setProperty("1")}, {"POST", "/plan", "{}"}, {"POST", "/unregister", ""},
 	} {
 		if r := s.must(503, c[0], tables+"/t"+c[1], c[2]); !strings.Contains(r.text, "missing: "+file) {
-			t.Error(r.text)
+			t.Errorf("503 body = %s, want it to name the missing file %s", r.text, file)
 		}
 	}
 	s.must(404, "POST", register, registration("copy", file))
@@ -259,7 +259,7 @@ func testNames(t *testing.T, l *lake) {
 		"s3://no-such-bucket/t":                      "bucket does not exist",
 	} {
 		if r := s.must(400, "POST", tables, newTable("t", at(location))); !strings.Contains(r.text, reason) {
-			t.Error(r.text)
+			t.Errorf("400 body = %s, want it to contain %q", r.text, reason)
 		}
 	}
 	// Earlier releases escaped some keys.
@@ -267,7 +267,7 @@ func testNames(t *testing.T, l *lake) {
 	_, err := l.store().Read(t.Context(), l.warehouse+"/old../file")
 	check(t, errors.Join(err, l.store().Delete(t.Context(), l.warehouse+"/old../file")))
 	if left := l.minio.Objects(t, l.warehouse+"/old"); len(left) > 0 {
-		t.Errorf("left over: %q", left)
+		t.Errorf("the purge left %q behind", left)
 	}
 }
 

@@ -93,11 +93,11 @@ func testRandomChanges(t *testing.T, l *lake) {
 	t.Logf("seed %d: %v; %d files, %d probes", *seed, r.counts, len(r.files), len(r.probes))
 	for _, kind := range []string{"create", "stage", "move", "data path", "rename", "register", "parallel", "after purge"} {
 		if r.counts[kind] == 0 || r.counts[kind+" refused"] == 0 && kind != "rename" {
-			t.Errorf("%s was not both allowed and refused", kind)
+			t.Errorf("%s was not both allowed and rejected", kind)
 		}
 	}
 	if r.counts["shared data path"] == 0 || r.counts["earlier credentials work"] == 0 {
-		t.Error("no data path was shared, or no earlier credential has reached a file of its own team")
+		t.Error("no data path was shared, or no earlier credential reached one of its own team's files")
 	}
 }
 
@@ -149,7 +149,7 @@ func (r *randomRun) judge(kind, who, method, path, body string, got response) (_
 		r.counts[kind+" refused"]++
 	case 409:
 	default:
-		r.t.Fatalf("%s: %s %s: %d %s", who, method, path, got.status, got.text)
+		r.t.Fatalf("%s: %s %s returned unexpected response %d %s", who, method, path, got.status, got.text)
 	}
 	return got, false
 }
@@ -188,7 +188,8 @@ func (r *randomRun) createInParallel() {
 	requests.Wait()
 	for i, got := range responses {
 		if got.status != responses[0].status {
-			r.t.Errorf("parallel creations got %d %s and %d %s", responses[0].status, responses[0].text, got.status, got.text)
+			r.t.Errorf("parallel creates returned %d %s and %d %s, want the same status",
+				responses[0].status, responses[0].text, got.status, got.text)
 		}
 		if _, ok := r.judge("parallel", team, "POST", path, bodies[i], got); ok {
 			m := &modelTable{team: team, name: fmt.Sprint("p", first+i), isLive: true}
@@ -308,7 +309,7 @@ func (r *randomRun) register() {
 	who, body := r.pickPrincipal(team), fmt.Sprintf(`{"name":%q,"metadata-location":%q}`, name, m.last.File)
 	if got, ok := r.send("register", who, "POST", "/v1/namespaces/"+team+"/register", body); ok {
 		if who != "admin" && who != m.team && slices.ContainsFunc(r.files, func(f *modelFile) bool { return f.owner == m }) {
-			r.t.Errorf("%s has registered a table of %s", who, m.team)
+			r.t.Errorf("%s registered a table that belongs to %s", who, m.team)
 		}
 		m.isLive = true
 		r.give(m, team, name)

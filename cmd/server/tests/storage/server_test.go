@@ -63,11 +63,11 @@ func testConformance(t *testing.T, l *lake) {
 	t.Logf("%+v", report.Summary())
 	for _, r := range report.Results {
 		if r.Status != conformance.Pass && r.Status != conformance.Skipped {
-			t.Errorf("%s/%s: %s: %s", r.Operation, r.Case, r.Status, r.Finding)
+			t.Errorf("case %s/%s has status %s, want pass or skipped: %s", r.Operation, r.Case, r.Status, r.Finding)
 		}
 	}
 	if report.Summary().Pass < 100 || len(l.minio.Objects(t, l.warehouse)) == 0 {
-		t.Error("the suite has not used the object store")
+		t.Error("the suite did not use the object store")
 	}
 }
 
@@ -129,7 +129,7 @@ func (l *lake) start(flags ...string) server {
 	s := server{t: t, url: url, process: process, log: &process.Log}
 	t.Cleanup(func() {
 		if strings.Contains(s.log.String(), testminio.SecretKey) {
-			t.Error("the log has the secret key")
+			t.Error("the log contains the secret key")
 		}
 	})
 	s.do("POST", "/v1/namespaces", `{"namespace":["ns"]}`)

@@ -27,7 +27,7 @@ func testDirCheck(t *testing.T, l *lake) {
 	check(t, s.process.Stop(syscall.SIGTERM))
 	listsBroken := func(r *http.Request) bool {
 		if size := r.URL.Query().Get("max-keys"); size != "" && size != "1000" {
-			t.Errorf("a listing has pages of %s files", size)
+			t.Errorf("a listing uses pages of %s files, want 1000", size)
 		}
 		return strings.Contains(r.URL.Query().Get("prefix"), "/broken")
 	}
@@ -40,7 +40,7 @@ func testDirCheck(t *testing.T, l *lake) {
 	s = l.start(vendingFlag)
 	testkit.Wait(t, "the credentials for the small table", func() bool { return covers("small") })
 	if covers("broken") {
-		t.Error("credentials cover an unchecked folder")
+		t.Error("credentials cover an unchecked directory")
 	}
 	check(t, s.process.Stop(syscall.SIGTERM))
 
@@ -49,7 +49,7 @@ func testDirCheck(t *testing.T, l *lake) {
 		cmd := exec.Command(buildServer(t), "migrate", "--data-folder", l.dir, "--catalog.warehouse", l.warehouse, vendingFlag, storageFlag)
 		cmd.Env = []string{"HOME=" + t.TempDir(), "AWS_EC2_METADATA_DISABLED=true", "AWS_MAX_ATTEMPTS=1"}
 		if out, _ := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != wantCode || !strings.Contains(string(out), wantText) {
-			t.Errorf("exit code %d, not %d with %q:\n%s", cmd.ProcessState.ExitCode(), wantCode, wantText, out)
+			t.Errorf("exit code %d, want %d with %q:\n%s", cmd.ProcessState.ExitCode(), wantCode, wantText, out)
 		}
 	}
 	l.proxy.SetFaultFor(listsBroken, respond(503, "SlowDown"))
@@ -60,6 +60,6 @@ func testDirCheck(t *testing.T, l *lake) {
 	migrate(0, "storage credentials are missing or were rejected", fmt.Sprintf("--catalog.io=s3.endpoint=%s,s3.region=%s", l.proxy.Endpoint, testminio.Region))
 	migrate(0, "up to date", l.proxy.Flag())
 	if s = l.start(vendingFlag); !covers("broken") {
-		t.Error("credentials do not cover the checked folder")
+		t.Error("credentials do not cover the checked directory")
 	}
 }

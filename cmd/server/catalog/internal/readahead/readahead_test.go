@@ -18,6 +18,6 @@ func TestPanicOfDownloadIsAnError(t *testing.T) {
 	defer files.Close()
 	_, err := files.Open("a")
 	if err == nil || !strings.Contains(err.Error(), "broken authorizer") {
-		t.Errorf("got %v", err)
+		t.Errorf("got error %v, want one containing the panic value", err)
 	}
 }

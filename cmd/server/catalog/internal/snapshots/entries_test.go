@@ -28,11 +28,11 @@ func TestManifestWithoutContentInItsHeader(t *testing.T) {
 	for _, content := range []iceberg.ManifestContent{iceberg.ManifestContentData, iceberg.ManifestContentDeletes} {
 		reader, err := snapshots.NewEntryReader(listed(content), bytes.NewReader(withoutKey))
 		if err != nil {
-			t.Fatalf("%v: %v", content, err)
+			t.Fatalf("NewEntryReader for content %v: %v", content, err)
 		}
 		if content == iceberg.ManifestContentData {
 			if entry, err := reader.ReadEntry(); err != nil || entry.DataFile().FilePath() != path {
-				t.Errorf("got %v, %v", entry, err)
+				t.Errorf("ReadEntry = %v, %v, want the entry for %s", entry, err, path)
 			}
 		}
 	}

@@ -72,13 +72,14 @@ func TestCloudErrors(t *testing.T) {
 		_, statErr := store.Stat(t.Context(), location)
 		deleteErr := store.Delete(t.Context(), location)
 		if !fault.Is(readErr, want) || !fault.Is(statErr, want) || (deleteErr == nil) != (want == fault.NotFound) {
-			t.Errorf("%s: read: %v, stat: %v, delete: %v", location, readErr, statErr, deleteErr)
+			t.Errorf("%s: Read = %v, Stat = %v, Delete = %v, want errors of kind %v (none from Delete for a missing file)",
+				location, readErr, statErr, deleteErr, want)
 		}
 	}
 	for _, root := range []string{gcsRoot, azureRoot} {
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 		if _, err := store.Read(ctx, root+"silent"); !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("%s: %v", root, err)
+			t.Errorf("Read in %s = %v, want context.DeadlineExceeded", root, err)
 		}
 		cancel()
 	}
@@ -104,7 +105,7 @@ func TestEachOperationReportsItsEndedContext(t *testing.T) {
 				<-r.Context().Done()
 			})
 			if err := operation(ctx, store, root+"silent"); !errors.Is(err, context.Canceled) {
-				t.Errorf("%s in %s: %v", name, root, err)
+				t.Errorf("%s in %s = %v, want context.Canceled", name, root, err)
 			}
 			cancel()
 		}
@@ -132,10 +133,10 @@ func TestCloudWrites(t *testing.T) {
 	for _, root := range []string{gcsRoot, azureRoot} {
 		requests.Store(0)
 		if err := store.Write(t.Context(), root+"new", make([]byte, 3<<20)); err != nil || requests.Load() != 1 {
-			t.Errorf("%s: %d requests, %v", root, requests.Load(), errors.Unwrap(err))
+			t.Errorf("Write in %s took %d requests and returned %v, want 1 request and no error", root, requests.Load(), errors.Unwrap(err))
 		}
 		if err := store.Write(t.Context(), root+"taken", []byte(text)); !errors.Is(err, fs.ErrExist) {
-			t.Errorf("%s: %v", root, errors.Unwrap(err))
+			t.Errorf("Write over an existing object in %s = %v, want fs.ErrExist", root, errors.Unwrap(err))
 		}
 	}
 }
@@ -164,7 +165,7 @@ func TestAzureWithoutDNS(t *testing.T) {
 	failAzure(&net.DNSError{Err: "no such host", Name: "account.test", IsNotFound: true})
 	_, err := files.NewStore(nil).Read(t.Context(), "wasb://container@account.test/file")
 	if !fault.Is(err, fault.Unavailable) || !strings.Contains(errors.Unwrap(err).Error(), "no such host") {
-		t.Errorf("%v: %v", err, errors.Unwrap(err))
+		t.Errorf(`got error %v with cause %v, want Unavailable caused by "no such host"`, err, errors.Unwrap(err))
 	}
 }
 
@@ -172,6 +173,6 @@ func TestAzureWithoutDNS(t *testing.T) {
 func TestAzureClosesConnection(t *testing.T) {
 	failAzure(&url.Error{Op: "Get", URL: "http://account.test/container", Err: io.EOF})
 	if _, err := files.NewStore(nil).HasFiles(t.Context(), "wasb://container@account.test/folder", nil); !fault.Is(err, fault.Unavailable) {
-		t.Errorf("got %v", err)
+		t.Errorf("HasFiles = %v, want Unavailable", err)
 	}
 }

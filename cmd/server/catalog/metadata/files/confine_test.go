@@ -38,16 +38,16 @@ func TestCheckLocation(t *testing.T) {
 	} {
 		store := files.NewStore(nil)
 		if err := store.AllowOnly(c.allowed); err != nil {
-			t.Errorf("%s: %v", c.allowed, err)
+			t.Errorf("AllowOnly(%q): %v", c.allowed, err)
 			continue
 		}
 		if err := store.CheckLocation(c.location); (err == nil) != c.inside || err != nil && !errors.Is(err, files.ErrNotAllowed) {
-			t.Errorf("%s in %s: %v", c.location, c.allowed, err)
+			t.Errorf("CheckLocation(%q) with %s allowed = %v, want allowed = %v", c.location, c.allowed, err, c.inside)
 		}
 	}
 	for _, bad := range []string{"relative", "", "s3:bucket", "/w/../x", "mem://x/y"} {
 		if err := files.NewStore(nil).AllowOnly(bad); err == nil {
-			t.Errorf("%q is accepted", bad)
+			t.Errorf("AllowOnly(%q) succeeded, want an error", bad)
 		}
 	}
 }
@@ -67,11 +67,11 @@ func TestResolve(t *testing.T) {
 	} {
 		got, err := files.NewStore(nil).Resolve(c.location)
 		if err != nil || got != c.resolved || files.ParentFolder(got) != c.dir {
-			t.Errorf("%s: %s in %s, %v", c.location, got, files.ParentFolder(got), err)
+			t.Errorf("Resolve(%q) = %s in %s, %v, want %s in %s", c.location, got, files.ParentFolder(got), err, c.resolved, c.dir)
 		}
 	}
 	if got := files.ParentFolders("/a/b/c"); !slices.Equal(got, []string{"/a/b", "/a", "/"}) {
-		t.Errorf("%q", got)
+		t.Errorf("ParentFolders(/a/b/c) = %q, want /a/b, /a and /", got)
 	}
 }
 
@@ -90,7 +90,7 @@ func TestAllowOnly(t *testing.T) {
 	dirErr := store.MakeFolder(t.Context(), outside+"3")
 	for what, err := range map[string]error{"read": readErr, "stat": statErr, "write": writeErr, "make a folder": dirErr} {
 		if !fault.Is(err, fault.Invalid) || !errors.Is(err, files.ErrNotAllowed) {
-			t.Errorf("%s: %v", what, err)
+			t.Errorf("%s = %v, want an Invalid error that wraps ErrNotAllowed", what, err)
 		}
 	}
 	_, openErr := store.IO(t.Context()).Open(outside)
@@ -98,7 +98,7 @@ func TestAllowOnly(t *testing.T) {
 		"delete": store.Delete(t.Context(), outside), "open": openErr, "remove": store.IO(t.Context()).Remove(outside),
 	} {
 		if !errors.Is(err, files.ErrNotAllowed) {
-			t.Errorf("%s: %v", what, err)
+			t.Errorf("%s = %v, want ErrNotAllowed", what, err)
 		}
 	}
 }
@@ -113,10 +113,10 @@ func TestReadPipe(t *testing.T) {
 	store := files.NewStore(nil)
 	for _, location := range []string{pipe, "/dev/zero"} {
 		if _, err := store.Read(t.Context(), location); !fault.Is(err, fault.Invalid) {
-			t.Errorf("%s: %v", location, err)
+			t.Errorf("Read(%q) = %v, want Invalid", location, err)
 		}
 		if _, err := store.IO(t.Context()).Open(location); err == nil {
-			t.Errorf("%s was opened", location)
+			t.Errorf("Open(%q) succeeded, want an error", location)
 		}
 	}
 }
@@ -157,24 +157,24 @@ func TestLinks(t *testing.T) {
 	} {
 		for _, location := range []string{in("alias/w", name), "file:" + in("alias/w", name)} {
 			if err := store.CheckLocation(location); (err == nil) != inside || err != nil && !errors.Is(err, files.ErrNotAllowed) {
-				t.Errorf("%s: %v", location, err)
+				t.Errorf("CheckLocation(%q) = %v, want allowed = %v", location, err, inside)
 			}
 		}
 	}
 	if _, err := store.Read(t.Context(), in("alias/w/loop/f")); err == nil {
-		t.Error("a link to itself was read")
+		t.Error("Read through a link to itself succeeded, want an error")
 	}
 	if err := store.Write(t.Context(), in("alias/w/out/new/f"), nil); !errors.Is(err, files.ErrNotAllowed) {
-		t.Errorf("written: %v", err)
+		t.Errorf("Write through a link that leads outside = %v, want ErrNotAllowed", err)
 	}
 	if err := store.Delete(t.Context(), in("alias/w/out/f"), in("alias/w/t2/f")); !errors.Is(err, files.ErrNotAllowed) {
-		t.Errorf("deleted: %v", err)
+		t.Errorf("Delete through a link that leads outside = %v, want ErrNotAllowed", err)
 	}
 	if _, err := os.Stat(in("outside", "f")); err != nil {
 		t.Error(err)
 	}
 	if _, err := os.Stat(in("real/w/t/f")); !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("the file in the allowed folder was not deleted: %v", err)
+		t.Errorf("the file in the allowed directory was not deleted: %v", err)
 	}
 }
 
@@ -194,7 +194,7 @@ func TestDotSegments(t *testing.T) {
 				"check": store.CheckLocation(location), "read": err, "write": store.Write(t.Context(), location, nil), "delete": store.Delete(t.Context(), location),
 			} {
 				if !errors.Is(err, files.ErrInvalidLocation) || errors.Is(err, files.ErrNotAllowed) {
-					t.Errorf("%s %s: %v", what, location, err)
+					t.Errorf("%s %s = %v, want ErrInvalidLocation but not ErrNotAllowed", what, location, err)
 				}
 			}
 		}

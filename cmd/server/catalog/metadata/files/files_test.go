@@ -59,7 +59,7 @@ func TestReadLocations(t *testing.T) {
 		for _, location := range []string{path, "file:" + path, "file://" + path, "FILE:" + path, "file://localhost" + path} {
 			got, err := store.Read(t.Context(), location)
 			if err != nil || string(got) != text {
-				t.Errorf("%s: %s, %v", location, got, err)
+				t.Errorf("Read(%q) = %s, %v, want %s", location, got, err, text)
 			}
 		}
 	}
@@ -93,13 +93,13 @@ func TestReadErrors(t *testing.T) {
 	} {
 		_, err := store.Read(t.Context(), location)
 		if !fault.Is(err, c.kind) || !strings.Contains(err.Error(), c.text) {
-			t.Errorf("%q: %v", location, err)
+			t.Errorf("Read(%q) = %v, want kind %v containing %q", location, err, c.kind, c.text)
 		}
 	}
 	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := store.Read(canceled, dir); !errors.Is(err, context.Canceled) {
-		t.Errorf("with a canceled context: %v", err)
+		t.Errorf("Read with a canceled context = %v, want context.Canceled", err)
 	}
 }
 
@@ -122,7 +122,7 @@ func TestReadCompressed(t *testing.T) {
 	for name, content := range map[string][]byte{"gzip": zipped.Bytes(), "zstd": encoder.EncodeAll([]byte(text), nil), "none": []byte(text)} {
 		put(t, path, content)
 		if got, err := store.Read(t.Context(), path); err != nil || string(got) != text {
-			t.Errorf("%s: %s, %v", name, got, err)
+			t.Errorf("Read(%q) = %s, %v, want %s", name, got, err, text)
 		}
 	}
 }
@@ -139,13 +139,13 @@ func TestWrite(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got, err := store.Read(t.Context(), location); err != nil || string(got) != text {
-			t.Errorf("%s: %s, %v", location, got, err)
+			t.Errorf("Read(%q) = %s, %v, want %s", location, got, err, text)
 		}
 		if err := store.Write(t.Context(), location, []byte(`{}`)); !errors.Is(err, fs.ErrExist) {
-			t.Errorf("%s was replaced: %v", location, err)
+			t.Errorf("second Write(%q) = %v, want fs.ErrExist", location, err)
 		}
 		if got, err := store.Read(t.Context(), location); err != nil || string(got) != text {
-			t.Errorf("%s: %s, %v", location, got, err)
+			t.Errorf("Read(%q) after a rejected overwrite = %s, %v, want %s", location, got, err, text)
 		}
 	}
 	raw, err := os.ReadFile(dir + "/00000-b.gz.metadata.json")
@@ -167,19 +167,19 @@ func TestWriteErrors(t *testing.T) {
 	store := files.NewStore(nil)
 	for _, location := range []string{"", "relative", "mem://b/x", "gopher://b/x"} {
 		if err := store.Write(t.Context(), location, nil); !fault.Is(err, fault.Invalid) {
-			t.Errorf("%q: %v", location, err)
+			t.Errorf("Write(%q) = %v, want Invalid", location, err)
 		}
 	}
 	path := filepath.Join(t.TempDir(), "file")
 	put(t, path, nil)
 	for _, location := range []string{path + "/under", path + strings.Repeat("x", 300) + "/file"} {
 		if err := store.Write(t.Context(), location, nil); !fault.Is(err, fault.Invalid) {
-			t.Errorf("%q: %v", location, err)
+			t.Errorf("Write(%q) = %v, want Invalid", location, err)
 		}
 	}
 	// Not even root can create a folder in /proc.
 	if err := store.Write(t.Context(), "/proc/onceberg/file", nil); err == nil || fault.Is(err, fault.Invalid) {
-		t.Errorf("a full disk or a missing right is not the client's fault: %v", err)
+		t.Errorf("Write = %v, want a server-side error, because a full disk or missing permission is not the client's fault", err)
 	}
 }
 
@@ -202,7 +202,7 @@ func TestConcurrentWrites(t *testing.T) {
 	}
 	got, err := store.Read(t.Context(), path)
 	if succeeded != 1 || err != nil || len(bytes.Trim(got, string(got[:1]))) != 0 {
-		t.Errorf("%d writers succeeded, and the file contains %s, %v", succeeded, got, err)
+		t.Errorf("%d writers succeeded and the file contains %s, %v; want one writer and only its content", succeeded, got, err)
 	}
 }
 
@@ -227,10 +227,10 @@ func TestDelete(t *testing.T) {
 	}
 	err := store.Delete(t.Context(), dir+"/empty", "relative", dir+"/c")
 	if err == nil || !strings.Contains(err.Error(), "/empty") || !strings.Contains(err.Error(), "relative") {
-		t.Errorf("the error lacks a failure: %v", err)
+		t.Errorf("Delete = %v, want an error that names both failures", err)
 	}
 	if _, err := os.Stat(dir + "/empty"); err != nil {
-		t.Error("the folder was deleted")
+		t.Error("the directory was deleted")
 	}
 	if _, err := os.Stat(dir + "/c"); !errors.Is(err, fs.ErrNotExist) {
 		t.Error("file c was not deleted after an error")
@@ -255,7 +255,7 @@ func TestBucketsAreOpenedOnce(t *testing.T) {
 		count[opened]++
 	}
 	if count["once http://localhost:9"] != 1 || count["twice http://localhost:9"] != 1 {
-		t.Errorf("opened %v", count)
+		t.Errorf("buckets opened = %v, want each opened once", count)
 	}
 }
 
@@ -280,15 +280,15 @@ func TestIO(t *testing.T) {
 			t.Error(err)
 		}
 		if _, err := all.Open(location); !errors.Is(err, fs.ErrNotExist) {
-			t.Errorf("%s: %v", location, err)
+			t.Errorf("Open(%q) = %v, want fs.ErrNotExist", location, err)
 		}
 	}
 	if _, err := all.Open("relative"); !errors.Is(err, files.ErrInvalidLocation) || !fault.Is(err, fault.Invalid) {
-		t.Errorf("got %v", err)
+		t.Errorf("Open of a relative path = %v, want an Invalid error that wraps ErrInvalidLocation", err)
 	}
 	var path *fs.PathError
 	if err := all.Remove("relative"); !errors.As(err, &path) {
-		t.Errorf("got %v", err)
+		t.Errorf("Remove of a relative path = %v, want a PathError", err)
 	}
 }
 
@@ -307,7 +307,7 @@ func TestStat(t *testing.T) {
 			t.Fatal(err)
 		}
 		if two, err := store.Stat(t.Context(), location); err != nil || one != two {
-			t.Errorf("%s: %v, then %v, %v", location, one, two, err)
+			t.Errorf("Stat(%q) = %v and then %v, %v, want equal fingerprints", location, one, two, err)
 		}
 	}
 	before, err := store.Stat(t.Context(), dir+"/a")
@@ -316,20 +316,20 @@ func TestStat(t *testing.T) {
 	}
 	put(t, dir+"/a", []byte(text+" "))
 	if after, err := store.Stat(t.Context(), dir+"/a"); err != nil || before == after {
-		t.Errorf("the changed file has the same fingerprint %v, %v", after, err)
+		t.Errorf("Stat of the changed file = %v, %v, want a new fingerprint", after, err)
 	}
 	for _, location := range []string{
 		dir + "/none", dir + "/a/under-a-file", dir, "relative", "gopher://b/x", "bucket://b/none",
 	} {
 		_, want := store.Read(t.Context(), location)
 		if _, got := store.Stat(t.Context(), location); got == nil || want == nil || got.Error() != want.Error() {
-			t.Errorf("%s: Stat returns %v, Read returns %v", location, got, want)
+			t.Errorf("%s: Stat = %v and Read = %v, want the same error", location, got, want)
 		}
 	}
 	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := store.Stat(canceled, dir+"/a"); !errors.Is(err, context.Canceled) {
-		t.Errorf("with a canceled context: %v", err)
+		t.Errorf("Stat with a canceled context = %v, want context.Canceled", err)
 	}
 }
 
@@ -364,6 +364,6 @@ func TestStatOfObject(t *testing.T) {
 		t.Error(err)
 	}
 	if counting.heads != 1 || counting.opens != 0 {
-		t.Errorf("%d requests for the size and %d for the content", counting.heads, counting.opens)
+		t.Errorf("Stat made %d size requests and %d content requests, want 1 and 0", counting.heads, counting.opens)
 	}
 }

@@ -37,7 +37,7 @@ func TestRefusedChecksumNamesItsCure(t *testing.T) {
 		}
 		err := write("false")
 		if cause := fmt.Sprint(errors.Unwrap(err)); !fault.Is(err, fault.Denied) || !strings.Contains(cause, "s3.compat-mode") {
-			t.Errorf("%s: got %v with the cause %s", code, err, cause)
+			t.Errorf("%s: got %v with cause %s, want Denied with a hint about s3.compat-mode", code, err, cause)
 		}
 		if err := write("true"); err != nil {
 			t.Errorf("%s with s3.compat-mode: %v", code, err)

@@ -53,26 +53,26 @@ func TestStorageErrors(t *testing.T) {
 		location := scheme + "://bucket/t/x.metadata.json"
 		err := store.Write(t.Context(), location, []byte(text))
 		if !fault.Is(err, want) || !strings.Contains(err.Error(), location) || strings.Contains(err.Error(), "SECRET") {
-			t.Errorf("%s: %v", scheme, err)
+			t.Errorf("%s: got error %v, want kind %v with the location and without the secret", scheme, err, want)
 		}
 		if cause := errors.Unwrap(err); cause == nil || !strings.Contains(cause.Error(), location) {
 			t.Errorf("%s: the cause lacks the location: %v", scheme, cause)
 		}
 	}
 	if _, err := store.Read(t.Context(), "unreached://bucket/t/x"); !fault.Is(err, fault.Unavailable) || strings.Contains(err.Error(), "SECRET") {
-		t.Errorf("read: %v", err)
+		t.Errorf("Read = %v, want Unavailable without the secret", err)
 	}
 	for _, scheme := range []string{"forbidden", "unowned"} {
 		if _, err := store.Read(t.Context(), scheme+"://bucket/t/x"); !fault.Is(err, fault.Denied) || strings.Contains(err.Error(), "SECRET") {
-			t.Errorf("read from %s: %v", scheme, err)
+			t.Errorf("Read from %s = %v, want Denied without the secret", scheme, err)
 		}
 	}
 	if _, err := store.Read(t.Context(), "denied://bucket/t/x"); !fault.Is(err, fault.NotFound) {
-		t.Errorf("read a missing file: %v", err)
+		t.Errorf("Read of a missing file = %v, want NotFound", err)
 	}
 	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
 	if err := store.Write(canceled, "unreached://bucket/t/x", nil); !errors.Is(err, context.Canceled) || fault.Is(err, fault.Unavailable) {
-		t.Errorf("with a canceled context: %v", err)
+		t.Errorf("Write with a canceled context = %v, want context.Canceled and not Unavailable", err)
 	}
 }

@@ -54,11 +54,11 @@ func TestIO(t *testing.T) {
 		}
 		opened, err := manifests.IO{IO: storage}.Open(name)
 		if err != nil {
-			t.Fatalf("%s: %v", name, err)
+			t.Fatalf("%s: open the file: %v", name, err)
 		}
 		r, err := ocf.NewReader(opened)
 		if err != nil {
-			t.Fatalf("%s: %v", name, err)
+			t.Fatalf("%s: create the reader: %v", name, err)
 		}
 		var texts []string
 		for {
@@ -68,12 +68,12 @@ func TestIO(t *testing.T) {
 			if err := r.Decode(&record); errors.Is(err, io.EOF) {
 				break
 			} else if err != nil {
-				t.Fatalf("%s: %v", name, err)
+				t.Fatalf("%s: read a record: %v", name, err)
 			}
 			texts = append(texts, record.Text)
 		}
 		if strings.Join(texts, " ") != "one two" || string(r.Metadata()["avro.codec"]) != "null" {
-			t.Errorf("%s: %q, %s", name, texts, r.Metadata()["avro.codec"])
+			t.Errorf(`%s: got records %q with codec %s, want "one" and "two" with codec null`, name, texts, r.Metadata()["avro.codec"])
 		}
 	}
 }
@@ -88,7 +88,7 @@ func TestUnpackIsDeterministic(t *testing.T) {
 	}
 	for range 20 {
 		if again, _, err := manifests.Unpack(content); err != nil || !bytes.Equal(again, first) {
-			t.Fatalf("got %q, then %q, %v", first, again, err)
+			t.Fatalf("Unpack = %q and then %q, %v, want identical results", first, again, err)
 		}
 	}
 }
@@ -110,7 +110,7 @@ func TestInvalidFiles(t *testing.T) {
 	}
 	for what, content := range invalid {
 		if _, _, err := manifests.Unpack(content); err == nil || strings.Contains(err.Error(), "secret") {
-			t.Errorf("%s: %v", what, err)
+			t.Errorf("%s: Unpack = %v, want an error that does not quote the content", what, err)
 		}
 	}
 }
@@ -141,7 +141,7 @@ func TestItemsInLargeBlocks(t *testing.T) {
 		}
 		_, _, err = manifests.Unpack(content.Bytes())
 		if _, isLimit := errors.AsType[*manifests.LimitError](err); isValid && err != nil || !isValid && !isLimit {
-			t.Errorf("%d items: %v", items, err)
+			t.Errorf("with %d items, got error %v, want valid = %v (or else a LimitError)", items, err, isValid)
 		}
 	}
 }

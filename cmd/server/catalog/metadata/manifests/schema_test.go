@@ -49,7 +49,7 @@ func TestValuesWithoutBytes(t *testing.T) {
 	} {
 		_, _, err := manifests.Unpack(c.file)
 		if (err == nil) != (c.message == "") || !strings.Contains(fmt.Sprint(err), c.message) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: got error %v, want %q (empty for none)", name, err, c.message)
 		}
 	}
 }

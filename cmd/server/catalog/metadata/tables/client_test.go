@@ -126,7 +126,7 @@ func TestClient(t *testing.T) {
 			}
 			defer read.Release()
 			if read.NumRows() != 12 {
-				t.Errorf("read %d rows", read.NumRows())
+				t.Errorf("read %d rows, want 12", read.NumRows())
 			}
 			expire := loaded.NewTransaction()
 			if err := expire.ExpireSnapshots(table.WithOlderThan(0), table.WithRetainLast(1)); err != nil {
@@ -136,7 +136,7 @@ func TestClient(t *testing.T) {
 				t.Fatal(err)
 			}
 			if n := len(loaded.Metadata().Snapshots()); n != 1 {
-				t.Errorf("%d snapshots remain", n)
+				t.Errorf("%d snapshots remain, want 1", n)
 			}
 			if _, err := tables.ParseFile("x", s.current.Metadata); err != nil {
 				t.Error(err)
@@ -203,7 +203,7 @@ func TestConcurrentClients(t *testing.T) {
 	}
 	defer read.Release()
 	if read.NumRows() != 3*writers || s.commits != writers {
-		t.Errorf("%d rows by %d commits", read.NumRows(), s.commits)
+		t.Errorf("got %d rows from %d commits, want %d from %d", read.NumRows(), s.commits, 3*writers, writers)
 	}
 }
 

@@ -168,7 +168,7 @@ func TestPurge(t *testing.T) {
 		l.uri("metadata/00002-00000000-0000-4000-8000-000000000001.metadata.json"),
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
-		t.Error(diff)
+		t.Errorf("purged files differ (-want +got):\n%s", diff)
 	}
 }
 
@@ -181,7 +181,7 @@ func TestPurgeWaitsAtLargeManifest(t *testing.T) {
 		entry(t, iceberg.EntryStatusADDED, iceberg.EntryContentData, 1, l.uri("data-2.parquet")))
 	want, err := purge(t.Context(), l.table, files.NewStore(nil).IO(t.Context()))
 	if err != nil || !slices.Contains(want, l.uri("data-2.parquet")) {
-		t.Fatal(want, err)
+		t.Fatalf("purge removed %q, %v, want data-2.parquet among the files", want, err)
 	}
 	synctest.Test(t, func(t *testing.T) {
 		ctx := work.WithLimit(t.Context(), work.NewLimit(4<<20))
@@ -195,7 +195,7 @@ func TestPurgeWaitsAtLargeManifest(t *testing.T) {
 		time.AfterFunc(busy, hold())
 		got, err := purge(ctx, l.table, files.NewStore(nil).IO(ctx))
 		if waited := time.Since(begin); err != nil || waited != busy || !slices.Equal(got, want) {
-			t.Errorf("after %v, the purge has removed %q: %v", waited, got, err)
+			t.Errorf("after %v, the purge removed %q, %v; want %q after %v", waited, got, err, want, busy)
 		}
 	})
 }
@@ -208,7 +208,7 @@ func TestPurgeWithoutGarbageCollection(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got[0] != l.uri("m-added.avro") {
-		t.Errorf("the first removed file is %s", got[0])
+		t.Errorf("the first removed file is %s, want m-added.avro", got[0])
 	}
 }
 
@@ -225,7 +225,7 @@ func TestPurgeWithMissingManifests(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got[0] != l.uri("m-added.avro") || got[1] != l.uri("list-1.avro") || got[2] != l.uri("list-2.avro") {
-		t.Errorf("got %v", got)
+		t.Errorf("purge removed %v, want m-added.avro, list-1.avro and list-2.avro first", got)
 	}
 }
 
@@ -251,7 +251,7 @@ func TestPurgeAfterFailure(t *testing.T) {
 			}
 		}
 		if left := filesUnder(t, l.dir); len(left) > 0 {
-			t.Errorf("%s: left over: %q", busy, left)
+			t.Errorf("%s: the purge left %q behind", busy, left)
 		}
 	}
 }
@@ -272,7 +272,7 @@ func TestPurgeWithoutManifestList(t *testing.T) {
 		l.dir, twoColumns, l.uri("none.avro"), l.uri("old.avro")))
 	got, err := purge(t.Context(), old, files.NewStore(nil).IO(t.Context()))
 	if want := []string{l.uri("old.parquet"), l.uri("none.avro"), l.uri("old.avro"), l.uri("v1.json")}; err != nil || !slices.Equal(got, want) {
-		t.Errorf("got %q, %v", got, err)
+		t.Errorf("purge removed %q, %v, want %q", got, err, want)
 	}
 }
 
@@ -286,7 +286,7 @@ func TestPurgeErrors(t *testing.T) {
 	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := purge(canceled, newDiskTable(t, `{}`).table, iceio.LocalFS{}); !errors.Is(err, context.Canceled) {
-		t.Errorf("got %v", err)
+		t.Errorf("purge with a canceled context = %v, want context.Canceled", err)
 	}
 }
 

@@ -84,7 +84,7 @@ func TestAcceptedPartsAreReadable(t *testing.T) {
 				err = json.Unmarshal(items[len(items)-1], part.decoded)
 			}
 			if err != nil {
-				r.Fatalf("%v\n%s", err, result.Table.Metadata)
+				r.Fatalf("iceberg-go cannot parse the accepted metadata: %v\n%s", err, result.Table.Metadata)
 			}
 		})
 	}
@@ -101,7 +101,7 @@ func TestAcceptedViewsAreReadable(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		if created, err := metadata.CreateView(fmt.Appendf(nil, request, metadatatest.Mutate(t, version)), "/v"); err == nil {
 			if _, err := view.ParseMetadataBytes(created.JSON()); err != nil {
-				t.Fatalf("%v\n%s", err, created.JSON())
+				t.Fatalf("iceberg-go cannot parse the accepted view: %v\n%s", err, created.JSON())
 			}
 		}
 	})

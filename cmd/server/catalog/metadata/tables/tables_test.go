@@ -44,7 +44,7 @@ func apply(t *testing.T, base *tables.Table, updates string) *tables.Table {
 		_, err = result.Table.Iceberg()
 	}
 	if err != nil {
-		t.Fatalf("%s: %v", updates, err)
+		t.Fatalf("apply %s: %v", updates, err)
 	}
 	return result.Table
 }

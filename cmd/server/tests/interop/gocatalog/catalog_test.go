@@ -39,7 +39,7 @@ func connect(t *testing.T, opts ...rest.Option) *rest.Catalog {
 func connectTo(t *testing.T, url string, opts ...rest.Option) *rest.Catalog {
 	t.Helper()
 	if url == "" {
-		t.Fatal("ONCEBERG_TEST_URL names no server to test")
+		t.Fatal("ONCEBERG_TEST_URL is not set")
 	}
 	warehouse := cmp.Or(os.Getenv("ONCEBERG_TEST_WAREHOUSE"), "warehouse")
 	c, err := rest.NewCatalog(t.Context(), "interop", url, append(opts, rest.WithWarehouseLocation(warehouse))...)

@@ -77,10 +77,10 @@ func TestLoginRefused(t *testing.T) {
 			sent := &counter{}
 			_, err := rest.NewCatalog(t.Context(), "interop", os.Getenv("ONCEBERG_TEST_URL"), c.login, rest.WithCustomTransport(sent))
 			if !errors.Is(err, c.want) || !strings.Contains(err.Error(), c.says) {
-				t.Errorf("%v, want %v with %q", err, c.want, c.says)
+				t.Errorf("got error %v, want %v with %q", err, c.want, c.says)
 			}
 			if n := sent.n.Load(); n != 1 {
-				t.Errorf("%d requests", n)
+				t.Errorf("the client sent %d requests, want 1", n)
 			}
 		})
 	}
@@ -100,10 +100,10 @@ func TestLoginRights(t *testing.T) {
 	}
 	open, shared := load(t, bob, identifier(ns, "open_t")), load(t, bob, identifier(ns, "shared_t"))
 	if got := ids(t, open, table.WithScanPlanningMode(table.ScanPlanningRemote)); !slices.Equal(got, []int64{1}) {
-		t.Errorf("bob plans %v", got)
+		t.Errorf("bob's remote scan found rows %v, want [1]", got)
 	}
 	if _, err := shared.AppendTable(t.Context(), rows(t, 2), 1024, nil); err != nil {
-		t.Errorf("bob may write shared_t: %v", err)
+		t.Errorf("bob's append to shared_t = %v, want success", err)
 	}
 	for what, forbidden := range map[string]func() error{
 		"load":   func() error { _, err := bob.LoadTable(t.Context(), identifier(ns, "closed_t")); return err },
@@ -116,7 +116,7 @@ func TestLoginRights(t *testing.T) {
 		},
 	} {
 		if err := forbidden(); !errors.Is(err, rest.ErrForbidden) {
-			t.Errorf("%s: %v", what, err)
+			t.Errorf("%s = %v, want ErrForbidden", what, err)
 		}
 	}
 	wantIDs(t, load(t, alice, identifier(ns, "open_t")), 1)
@@ -138,6 +138,6 @@ func TestLoginByProvider(t *testing.T) {
 	defer c.Close()
 	newTable(t, c, identifier(newNamespace(t, c), "t"))
 	if _, err := rest.NewCatalog(t.Context(), "interop", server, rest.WithOAuthToken(secret(t, "EXPIRED_OPENID"))); !errors.Is(err, rest.ErrUnauthorized) {
-		t.Errorf("an expired token: %v", err)
+		t.Errorf("NewCatalog with an expired token = %v, want ErrUnauthorized", err)
 	}
 }

@@ -74,7 +74,7 @@ func checkAppliedOnce(t *testing.T, tbl *table.Table, attempts []client.Attempt)
 	t.Helper()
 	wantIDs(t, tbl, 1, 2, 3)
 	if got := len(tbl.Metadata().Snapshots()); got != 3 {
-		t.Errorf("%d snapshots for 3 commits", got)
+		t.Errorf("got %d snapshots after 3 commits, want 3", got)
 	}
 	if len(attempts) != 6 {
 		t.Fatalf("%d attempts, want two for each commit: %+v", len(attempts), attempts)
@@ -82,7 +82,7 @@ func checkAppliedOnce(t *testing.T, tbl *table.Table, attempts []client.Attempt)
 	for i := 0; i < len(attempts); i += 2 {
 		first, second := attempts[i], attempts[i+1]
 		if first.Key != second.Key || !errors.Is(first.Cause, io.EOF) || second.Status != http.StatusOK {
-			t.Errorf("the attempts of commit %d: %+v, %+v", i/2+1, first, second)
+			t.Errorf("commit %d made attempts %+v and %+v, want a lost response and then a 200 with the same key", i/2+1, first, second)
 		}
 	}
 }

@@ -57,7 +57,7 @@ func TestEqualPlans(t *testing.T) {
 		remote := append(slices.Clone(asked), table.WithScanPlanningMode(table.ScanPlanningRemote))
 		here, there := tasks(t, tbl, asked...), tasks(t, tbl, remote...)
 		if !slices.Equal(here, there) {
-			t.Errorf("%s: the server plans\n%q\nwant\n%q", what, there, here)
+			t.Errorf("%s: the server planned\n%q\nwant\n%q", what, there, here)
 		}
 		if here, there := ids(t, tbl, asked...), ids(t, tbl, remote...); !slices.Equal(here, there) {
 			t.Errorf("%s: the rows of the server's plan are %v, want %v", what, there, here)

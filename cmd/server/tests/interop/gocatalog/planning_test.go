@@ -28,7 +28,7 @@ func TestRemotePlanning(t *testing.T) {
 	}
 	remote := table.WithScanPlanningMode(table.ScanPlanningRemote)
 	if got := ids(t, tbl, remote); !slices.Equal(got, []int64{1, 2, 3}) {
-		t.Errorf("a scan of everything found %v", got)
+		t.Errorf("full scan found %v, want [1 2 3]", got)
 	}
 	filter := table.WithRowFilter(iceberg.GreaterThan(iceberg.Reference("id"), int64(2)))
 	tasks, err := tbl.Scan(remote, filter).PlanFiles(t.Context())
@@ -39,7 +39,7 @@ func TestRemotePlanning(t *testing.T) {
 		t.Errorf("the filter leaves %d files, want 1", len(tasks))
 	}
 	if got := ids(t, tbl, remote, filter); !slices.Equal(got, []int64{3}) {
-		t.Errorf("a filtered scan found %v", got)
+		t.Errorf("filtered scan found %v, want [3]", got)
 	}
 }
 
@@ -61,7 +61,7 @@ func TestRemotePlanningWithDeletes(t *testing.T) {
 				t.Fatal(err)
 			}
 			if got := ids(t, tbl, table.WithScanPlanningMode(table.ScanPlanningRemote)); !slices.Equal(got, []int64{1, 3}) {
-				t.Errorf("a scan found %v", got)
+				t.Errorf("scan found %v, want [1 3]", got)
 			}
 		})
 	}
@@ -123,7 +123,7 @@ func TestPlanningRetry(t *testing.T) {
 			t.Fatal(err)
 		}
 		if plan.Status != rest.PlanStatusCompleted || len(plan.FileScanTasks) != 1 {
-			t.Fatalf("the plan is %s with %d tasks", plan.Status, len(plan.FileScanTasks))
+			t.Fatalf("the plan is %s with %d tasks, want completed with 1", plan.Status, len(plan.FileScanTasks))
 		}
 		files = append(files, plan.FileScanTasks[0].DataFile.FilePath)
 	}

@@ -29,10 +29,10 @@ func TestAppendOverwriteDelete(t *testing.T) {
 	wantIDs(t, load(t, c, ident), 1, 2, 3, 4)
 	first := tbl.Metadata().Snapshots()[0]
 	if got := first.Summary.Properties["by"]; got != "interop" {
-		t.Errorf("the snapshot's summary has %q", got)
+		t.Errorf(`snapshot summary property "by" = %q, want interop`, got)
 	}
 	if got := ids(t, tbl, table.WithSnapshotID(first.SnapshotID)); !slices.Equal(got, []int64{1, 2, 3}) {
-		t.Errorf("the first snapshot has %v", got)
+		t.Errorf("the first snapshot has rows %v, want [1 2 3]", got)
 	}
 	if tbl, err = tbl.Delete(t.Context(), iceberg.EqualTo(iceberg.Reference("id"), int64(2)), nil); err != nil {
 		t.Fatal(err)
@@ -70,10 +70,10 @@ func TestSchemaEvolution(t *testing.T) {
 		names = append(names, field.Name)
 	}
 	if !slices.Equal(names, []string{"id", "called", "age"}) {
-		t.Errorf("the columns are %v", names)
+		t.Errorf("columns = %v, want [id called age]", names)
 	}
 	if len(reloaded.Schemas()) != 2 || reloaded.Properties()["owner"] != "Ada" {
-		t.Errorf("%d schemas and the properties %v", len(reloaded.Schemas()), reloaded.Properties())
+		t.Errorf("got %d schemas and properties %v, want 2 and owner Ada", len(reloaded.Schemas()), reloaded.Properties())
 	}
 	wantIDs(t, reloaded, 1)
 }
@@ -92,10 +92,11 @@ func TestRenameRegisterPurge(t *testing.T) {
 		t.Fatal(err)
 	}
 	if renamed.Metadata().TableUUID() != tbl.Metadata().TableUUID() || renamed.MetadataLocation() != tbl.MetadataLocation() {
-		t.Errorf("the renamed table is %s at %s", renamed.Metadata().TableUUID(), renamed.MetadataLocation())
+		t.Errorf("the renamed table is %s at %s, want its UUID and metadata location unchanged",
+			renamed.Metadata().TableUUID(), renamed.MetadataLocation())
 	}
 	if _, err := c.LoadTable(t.Context(), identifier(ns, "t")); !errors.Is(err, catalog.ErrNoSuchTable) {
-		t.Errorf("the old name: %v", err)
+		t.Errorf("LoadTable with the old name = %v, want ErrNoSuchTable", err)
 	}
 	if err := c.DropTable(t.Context(), identifier(other, "u")); err != nil {
 		t.Fatal(err)
@@ -109,7 +110,7 @@ func TestRenameRegisterPurge(t *testing.T) {
 		t.Fatal(err)
 	}
 	if exists, err := c.CheckTableExists(t.Context(), identifier(ns, "again")); err != nil || exists {
-		t.Errorf("after the purge: exists %v, %v", exists, err)
+		t.Errorf("CheckTableExists after the purge = %v, %v, want false", exists, err)
 	}
 }
 
@@ -120,7 +121,7 @@ func TestStagedCreate(t *testing.T) {
 	update := table.NewSetPropertiesUpdate(iceberg.Properties{"owner": "Ada"})
 	tbl := newTable(t, c, ident, catalog.WithStagedUpdates(update))
 	if got := load(t, c, ident); got.Properties()["owner"] != "Ada" || got.MetadataLocation() != tbl.MetadataLocation() {
-		t.Errorf("the properties are %v, the location %s", got.Properties(), got.MetadataLocation())
+		t.Errorf("got properties %v and location %s, want owner Ada and the committed location", got.Properties(), got.MetadataLocation())
 	}
 }
 
@@ -189,7 +190,7 @@ func TestConcurrentAppends(t *testing.T) {
 	tbl := load(t, c, ident)
 	wantIDs(t, tbl, want...)
 	if got := len(tbl.Metadata().Snapshots()); got != writers*appends {
-		t.Errorf("%d snapshots for %d appends", got, writers*appends)
+		t.Errorf("got %d snapshots, want %d, one per append", got, writers*appends)
 	}
 }
 
@@ -207,6 +208,6 @@ func appendOne(t *testing.T, tbl *table.Table, id int) bool {
 			break
 		}
 	}
-	t.Errorf("row %d: %v", id, err)
+	t.Errorf("append row %d: %v", id, err)
 	return false
 }

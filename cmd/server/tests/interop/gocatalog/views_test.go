@@ -51,25 +51,25 @@ func TestViews(t *testing.T) {
 	}
 	wantSQL(t, loaded, "select 1 id")
 	if loaded.Properties()["owner"] != "Ada" || loaded.MetadataLocation() != created.MetadataLocation() {
-		t.Errorf("the properties are %v, the location %s", loaded.Properties(), loaded.MetadataLocation())
+		t.Errorf("got properties %v and location %s, want owner Ada and the created location", loaded.Properties(), loaded.MetadataLocation())
 	}
 	replaced := replaceView(t, c, loaded)
 	wantSQL(t, replaced, "select 2 id")
 	if len(replaced.Versions()) != 2 {
-		t.Errorf("%d versions", len(replaced.Versions()))
+		t.Errorf("the view has %d versions, want 2", len(replaced.Versions()))
 	}
 	renamed, err := c.RenameView(t.Context(), identifier(ns, "v"), identifier(ns, "w"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	if renamed.MetadataLocation() != replaced.MetadataLocation() {
-		t.Errorf("the renamed view has the location %s", renamed.MetadataLocation())
+		t.Errorf("the renamed view has location %s, want it unchanged", renamed.MetadataLocation())
 	}
 	if err := c.DropView(t.Context(), identifier(ns, "w")); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := c.LoadView(t.Context(), identifier(ns, "w")); !errors.Is(err, catalog.ErrNoSuchView) {
-		t.Errorf("the dropped view: %v", err)
+		t.Errorf("LoadView after the drop = %v, want ErrNoSuchView", err)
 	}
 	again, err := c.RegisterView(t.Context(), identifier(ns, "again"), replaced.MetadataLocation())
 	if err != nil {
@@ -100,15 +100,15 @@ func TestNamesOfViewsAndTables(t *testing.T) {
 	newView(t, c, identifier(ns, "v"))
 	newTable(t, c, identifier(ns, "t"))
 	if _, err := c.CreateTable(t.Context(), identifier(ns, "v"), people); !errors.Is(err, catalog.ErrTableAlreadyExists) {
-		t.Errorf("a table with the name of a view: %v", err)
+		t.Errorf("CreateTable with a view's name = %v, want ErrTableAlreadyExists", err)
 	}
 	if _, err := c.CreateView(t.Context(), identifier(ns, "t"), version(t, 1, identifier(ns, "t"), "select 1"), people); !errors.Is(err, catalog.ErrViewAlreadyExists) {
-		t.Errorf("a view with the name of a table: %v", err)
+		t.Errorf("CreateView with a table's name = %v, want ErrViewAlreadyExists", err)
 	}
 	if exists, err := c.CheckViewExists(t.Context(), identifier(ns, "t")); err != nil || exists {
-		t.Errorf("the table as a view: %v, %v", exists, err)
+		t.Errorf("CheckViewExists for a table = %v, %v, want false", exists, err)
 	}
 	if exists, err := c.CheckTableExists(t.Context(), identifier(ns, "v")); err != nil || exists {
-		t.Errorf("the view as a table: %v, %v", exists, err)
+		t.Errorf("CheckTableExists for a view = %v, %v, want false", exists, err)
 	}
 }
