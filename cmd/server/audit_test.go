@@ -103,7 +103,7 @@ func TestAuditLines(t *testing.T) {
 	}
 }
 
-func TestAuditOfTokens(t *testing.T) {
+func TestTokenRequestsAreAudited(t *testing.T) {
 	t.Parallel()
 	p := start(t, "--log.format=json", "--auth.type=tokens", "--auth.clients-file", writeFile(t, "clients", "etl "+tokenLine("s3cr3t", "ann")))
 	for _, client := range []string{"etl&client_secret=s3cr3t", "etl&client_secret=s3cr3t2", "s3cr3t&client_secret=etl"} {
@@ -112,7 +112,7 @@ func TestAuditOfTokens(t *testing.T) {
 	p.expectAudit(0, "ann getToken [etl] success 200 false token", "getToken [etl] refused 401 false", "getToken [] refused 401 false")
 }
 
-func TestAuditLineInText(t *testing.T) {
+func TestAuditLineInTextFormat(t *testing.T) {
 	t.Parallel()
 	for flag, lines := range map[string]int{"--log.audit=true": 1, "--log.audit=false": 0} {
 		p := start(t, flag, "--log.level=error")
@@ -151,7 +151,7 @@ func TestConnectionWorksAfterSlowAuditLine(t *testing.T) {
 }
 
 // Each request has the groups of its own token, also a replay, and also when the handler checks the right on a file.
-func TestGroupsOfEachRequest(t *testing.T) {
+func TestGroupsComeFromEachRequestsToken(t *testing.T) {
 	t.Parallel()
 	issuer := authtest.NewIssuer(t)
 	p := start(t, "--log.format=json", "--idempotency.enabled", "--auth.type=oidc", "--auth.oidc.issuer", issuer.URL, "--auth.oidc.audiences=a,b",

@@ -143,9 +143,9 @@ func TestKeyOfAnotherPrincipal(t *testing.T) {
 	}
 }
 
-// TestLostRight checks that a retry gets 403 instead of the stored response after a permission is
+// TestRetryAfterPermissionRevoked checks that a retry gets 403 instead of the stored response after a permission is
 // revoked, and is replayed again once the permission is restored.
-func TestLostRight(t *testing.T) {
+func TestRetryAfterPermissionRevoked(t *testing.T) {
 	for name, args := range map[string][]string{"in-memory": {memoryStore}, "sql": {sqlStore}} {
 		t.Run(name, func(t *testing.T) {
 			o, key := startWithRules(t, args...), newKey(t)
@@ -183,9 +183,9 @@ func TestLostRight(t *testing.T) {
 	}
 }
 
-// TestTransactionWithoutRight checks that a missing right on one table refuses the whole
+// TestTransactionWithoutPermission checks that a missing right on one table refuses the whole
 // transaction and does not use the key.
-func TestTransactionWithoutRight(t *testing.T) {
+func TestTransactionWithoutPermission(t *testing.T) {
 	t.Parallel()
 	o, key := startWithRules(t, sqlStore), newKey(t)
 	change := func(name string) string {
@@ -223,9 +223,9 @@ func TestSeparatorCausesNoWarning(t *testing.T) {
 	}
 }
 
-// TestRights checks rules with a custom namespace separator, and that a denial doesn't reveal
+// TestPermissions checks rules with a custom namespace separator, and that a denial doesn't reveal
 // whether a table exists.
-func TestRights(t *testing.T) {
+func TestPermissions(t *testing.T) {
 	t.Parallel()
 	o := startWithRules(t, "--catalog.namespace-separator=%2E")
 	for _, c := range []struct {

@@ -67,8 +67,8 @@ func TestExitCodes(t *testing.T) {
 	}
 }
 
-// TestUnusableDataFolder checks that the error names the folder.
-func TestUnusableDataFolder(t *testing.T) {
+// TestUnusableDataDirectory checks that the error names the folder.
+func TestUnusableDataDirectory(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	database := filepath.Join(dir, "catalog.db")

@@ -12,8 +12,8 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
 )
 
-// TestMySQLAccountOfTheManual migrates and serves with the privileges that the manual lists for each of the two.
-func TestMySQLAccountOfTheManual(t *testing.T) {
+// TestDocumentedMySQLGrants migrates and serves with the privileges that the manual lists for each of the two.
+func TestDocumentedMySQLGrants(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../../docs/server/databases.md")
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 )
 
 // The certificate is written in place and cut, and its key is renamed.
-func TestCutChainWithRenamedKey(t *testing.T) {
+func TestTruncatedChainWithRenamedKey(t *testing.T) {
 	t.Parallel()
 	cert, key := selfSigned(t)
 	newCert, newKey := selfSigned(t)

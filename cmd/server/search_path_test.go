@@ -10,9 +10,9 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
 )
 
-// TestMigrateWithSchemaOfRole migrates after an administrator has given the server's role a schema
+// TestMigrateWithRoleSchema migrates after an administrator has given the server's role a schema
 // of the same name, which the default search path puts ahead of the existing tables in public.
-func TestMigrateWithSchemaOfRole(t *testing.T) {
+func TestMigrateWithRoleSchema(t *testing.T) {
 	t.Parallel()
 	const catalog, records = "--catalog.dsn=", "--idempotency.sql.dsn="
 	const rejected, unchanged, created = "rejected", "unchanged", "created"

@@ -32,7 +32,7 @@ func TestTokenExpiresBeforeRetry(t *testing.T) {
 }
 
 // In two-phase mode, the retry of a lost attempt must not change a new table of the same name.
-func TestLostAttemptSparesNewTable(t *testing.T) {
+func TestLostAttemptLeavesNewTableUnchanged(t *testing.T) {
 	t.Parallel()
 	dsn := "sqlite:" + filepath.Join(t.TempDir(), "records.db")
 	p := start(t, "--idempotency.enabled", "--idempotency.sql.dsn", dsn)

@@ -110,7 +110,7 @@ func TestGrant(t *testing.T) {
 	}
 }
 
-func TestGrantRefused(t *testing.T) {
+func TestGrantRejected(t *testing.T) {
 	t.Parallel()
 	sv, _ := startWithClients(t, newClock())
 	with := func(name string, values ...string) url.Values {

@@ -87,7 +87,7 @@ func TestInvalidGroupRules(t *testing.T) {
 	}
 }
 
-func TestRulesKeepTheirText(t *testing.T) {
+func TestRuleScalarsAreNotCoerced(t *testing.T) {
 	t.Parallel()
 	for text := range strings.FieldsSeq("007 012345678901 1e3 1.10 0x1F True 2026-01-02") {
 		rules := parseRules(t, strings.ReplaceAll("rules: [{principal: X, actions: [read], namespace: [X], name: X}]", "X", text))

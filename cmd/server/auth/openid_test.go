@@ -84,9 +84,9 @@ func TestOpenIDClaims(t *testing.T) {
 	}
 }
 
-// TestOpenIDRefusalsAreLogged checks that the log says why a token was rejected, but omits the
+// TestOpenIDRejectionsAreLogged checks that the log says why a token was rejected, but omits the
 // token.
-func TestOpenIDRefusalsAreLogged(t *testing.T) {
+func TestOpenIDRejectionsAreLogged(t *testing.T) {
 	t.Parallel()
 	i, c := authtest.NewIssuer(t), newClock()
 	for reason, token := range map[string]string{

@@ -90,7 +90,7 @@ func TestWatch(t *testing.T) {
 }
 
 // The writer stops after every possible byte.
-func TestCutFilesGiveNoAccess(t *testing.T) {
+func TestTruncatedFilesGrantNoAccess(t *testing.T) {
 	t.Parallel()
 	whileWatching(t, func(t *testing.T, sv testServer, dir string) {
 		for name, content := range map[string]string{"/tokens": "# new\n" + reportsToken, "/rules": "# new\n" + limitedRules} {
@@ -108,7 +108,7 @@ func TestCutFilesGiveNoAccess(t *testing.T) {
 }
 
 // A writer changes the actions of a rule, and stops before its name.
-func TestChangedRuleKeepsItsName(t *testing.T) {
+func TestTruncatedRuleDoesNotWidenAccess(t *testing.T) {
 	t.Parallel()
 	whileWatching(t, func(t *testing.T, sv testServer, dir string) {
 		changed := strings.Replace(ruleOfReports, "[read]", "[list, read]", 1)
@@ -121,7 +121,7 @@ func TestChangedRuleKeepsItsName(t *testing.T) {
 
 // Only a rename proves that a file is complete. A file that reappears after a failed read may be
 // truncated.
-func TestCutFileAfterFailedRead(t *testing.T) {
+func TestTruncatedFileAfterFailedRead(t *testing.T) {
 	t.Parallel()
 	whileWatching(t, func(t *testing.T, sv testServer, dir string) {
 		for name, cut := range map[string]string{"/tokens": strings.TrimSuffix(reportsToken, "-reports\n"), "/rules": rulesOfAdmin + ruleOfReports} {

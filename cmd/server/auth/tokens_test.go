@@ -206,7 +206,7 @@ func TestTwoAuthorizationHeaders(t *testing.T) {
 	}
 }
 
-func TestFilesOfEditors(t *testing.T) {
+func TestTokenFileCommentsAndEncodings(t *testing.T) {
 	t.Parallel()
 	sum := sha256Hex("one")
 	for content, want := range map[string]string{

@@ -297,7 +297,7 @@ func TestNamesCannotBeDisguised(t *testing.T) {
 
 // Clients encode spaces and plus signs in different ways. The authorizer and the handler
 // see the name that the client meant, for tables and for each level of a namespace.
-func TestNamesOfEachClient(t *testing.T) {
+func TestClientNameEncodings(t *testing.T) {
 	t.Parallel()
 	z := &authorizer{}
 	handler := newAuthorizedHandler(t, newConfig(t, catalog.Config{}, "sqlite"), z)

@@ -167,7 +167,7 @@ func postgresConfig(t *testing.T, dsn string) catalog.Config {
 	return catalog.Config{DB: db, Warehouse: "file:" + t.TempDir()}
 }
 
-func TestRoundTripsOfCommit(t *testing.T) {
+func TestCommitRoundTrips(t *testing.T) {
 	t.Parallel()
 	proxy, dsn := testdb.Postgres(t).Proxy(t, testdb.Postgres(t).Database(t))
 	// The fake clock stands still, so the node sends neither heartbeats nor pings.

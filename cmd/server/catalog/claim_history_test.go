@@ -17,7 +17,7 @@ import (
 )
 
 // Parallel creations in one folder all succeed, and none of them runs twice.
-func TestParallelCreationsInSharedFolder(t *testing.T) {
+func TestParallelCreatesInSharedDirectory(t *testing.T) {
 	onAllTenants(t, func(t *testing.T, c tenants) {
 		const count = 12
 		nodes, shared := []tenants{c, c.start()}, withProperty("write.data.path", c.config.Warehouse+"/shared")
@@ -52,7 +52,7 @@ func TestParallelCreationsInSharedFolder(t *testing.T) {
 
 // A table may delete its own files in a directory that another table has left, if the principal may
 // write that table.
-func TestDeletionsInReusedFolder(t *testing.T) {
+func TestDeletionsInReusedDirectory(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite").withoutCredentials()
 	const deletes = `"properties":{"write.metadata.delete-after-commit.enabled":"true","write.metadata.previous-versions-max":"1"}`
@@ -92,7 +92,7 @@ func TestDeletionsInReusedFolder(t *testing.T) {
 }
 
 // The files of a dropped table stay protected after the purge of a later table with the same name and folder.
-func TestPurgeKeepsClaimOfPredecessor(t *testing.T) {
+func TestPurgeKeepsPredecessorClaim(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite").withoutCredentials()
 	table := newTable("t", inDir(c.config.Warehouse+"/t"))
@@ -114,7 +114,7 @@ func (c tenants) exists(file string) bool {
 }
 
 // Credentials that were issued for a folder never reach the next table of another namespace.
-func TestFoldersStayReserved(t *testing.T) {
+func TestDirectoriesStayReserved(t *testing.T) {
 	onAllTenants(t, func(t *testing.T, c tenants) {
 		w, key := c.config.Warehouse, newKey()
 		c.expect(200, "write", "stranger", "/stranger/tables", newTable("own"))
@@ -192,7 +192,7 @@ func (c tenants) expectConstantCost(name string, round func(c tenants, i int)) {
 }
 
 // The cost of a request depends neither on the earlier locations of its table or view, nor on purged tables.
-func TestCostOfHistory(t *testing.T) {
+func TestCostIsIndependentOfHistory(t *testing.T) {
 	onAllTenants(t, func(t *testing.T, c tenants) {
 		w, plain := c.config.Warehouse, c.withoutCredentials()
 		c.expect(200, "", "owner", "/owner/views", newView("v"))
@@ -231,7 +231,7 @@ func TestCostOfHistory(t *testing.T) {
 }
 
 // The files of purged tables in a shared folder still need the rights on all their names.
-func TestRightsOnPurgedTables(t *testing.T) {
+func TestPurgedTablesStillRequirePermission(t *testing.T) {
 	t.Parallel()
 	// The name of each principal is the pattern of its rule. After "!", it is the pattern of the names that are denied.
 	byName := &authorizer{allow: func(who string, a catalog.Access) (bool, error) {

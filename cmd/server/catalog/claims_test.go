@@ -60,7 +60,7 @@ func TestClaimAfterCheck(t *testing.T) {
 }
 
 // The folders of tables that an earlier release has written are protected, and their owners get credentials for them.
-func TestFoldersOfEarlierReleases(t *testing.T) {
+func TestDirectoriesFromEarlierReleases(t *testing.T) {
 	onAllTenants(t, func(t *testing.T, c tenants) {
 		w := c.config.Warehouse
 		c.expect(200, "write", "stranger", "/stranger/tables", newTable("own"))
@@ -98,7 +98,7 @@ func TestFoldersOfEarlierReleases(t *testing.T) {
 }
 
 // If the storage refuses access to a metadata file, the server starts, and reads the file later.
-func TestFoldersOfDeniedFile(t *testing.T) {
+func TestDeniedMetadataFileIsReadLater(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
 	c.expect(200, "write", "owner", "/owner/tables", newTable("t", withProperty("write.data.path", c.config.Warehouse+"/data")))
@@ -135,7 +135,7 @@ func (c tenants) finishPurges() {
 }
 
 // The claims of staged and dropped tables end when their files are gone.
-func TestClaimsEnd(t *testing.T) {
+func TestClaimsEndWhenFilesAreGone(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
 	w := c.config.Warehouse
@@ -168,7 +168,7 @@ func TestClaimsEnd(t *testing.T) {
 }
 
 // A move is refused if credentials could not cover the table afterwards. An administrator can release an earlier folder.
-func TestTooManyFolders(t *testing.T) {
+func TestTooManyDirectories(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
 	w, table := c.config.Warehouse, "/owner/tables/t"
@@ -199,7 +199,7 @@ func TestTooManyFolders(t *testing.T) {
 }
 
 // A purge deletes no files in the folders of another table, also without credentials, and after that table was dropped.
-func TestPurgeInFoldersOfOthers(t *testing.T) {
+func TestPurgeSkipsOtherTablesDirectories(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite").withoutCredentials()
 	w := c.config.Warehouse
@@ -238,7 +238,7 @@ func TestPurgeInFoldersOfOthers(t *testing.T) {
 }
 
 // No spelling and no later setting gives a table files that nobody has checked.
-func TestFoldersThatWereNotChecked(t *testing.T) {
+func TestUncheckedDirectoriesCannotBeClaimed(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
 	w := c.config.Warehouse
@@ -255,7 +255,7 @@ func TestFoldersThatWereNotChecked(t *testing.T) {
 }
 
 // The metadata file of an attempt that has not committed does not keep its retry out of the folder.
-func TestFileOfFailedAttempt(t *testing.T) {
+func TestFailedAttemptDoesNotBlockRetry(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
 	dir, table := c.config.Warehouse+"/new", "/owner/tables/t"
@@ -275,7 +275,7 @@ func TestFileOfFailedAttempt(t *testing.T) {
 }
 
 // After an upgrade, the log of a copied table does not take the credentials from the original.
-func TestCopyOfEarlierRelease(t *testing.T) {
+func TestTableCopiedUnderEarlierRelease(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
 	before := c.withoutCredentials()

@@ -18,7 +18,7 @@ import (
 )
 
 // If the limit for work is full, a purge waits for room. It neither deletes files nor postpones itself in that time.
-func TestPurgeUnderFullLimit(t *testing.T) {
+func TestPurgeWaitsAtWorkLimit(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
 	dir := c.config.Warehouse + "/t"
@@ -83,7 +83,7 @@ func (c tenants) withLog() (tenants, *testproc.Log) {
 }
 
 // When a request gets a folder, the files of the purged table in it are gone. Trino lists the folder at once.
-func TestNewFolderAfterPurge(t *testing.T) {
+func TestDirectoryReuseAfterPurge(t *testing.T) {
 	onAllTenants(t, func(t *testing.T, c tenants) {
 		for n, c := range []tenants{c, c.withoutCredentials()} {
 			for i, request := range [][2]string{
@@ -183,7 +183,7 @@ func TestCreationAfterFailedPurge(t *testing.T) {
 
 // However often a purge has failed, it unblocks its directory after 15 minutes, or after two hours
 // if the storage is unavailable.
-func TestEndOfFolderLock(t *testing.T) {
+func TestFailingPurgeUnblocksDirectory(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		failure error
@@ -207,7 +207,7 @@ func TestEndOfFolderLock(t *testing.T) {
 }
 
 // A creation also waits for a purge that a node of release 0.5 has scheduled without its folder.
-func TestPurgeOfEarlierRelease(t *testing.T) {
+func TestPurgeScheduledByEarlierRelease(t *testing.T) {
 	onAllTenants(t, func(t *testing.T, c tenants) {
 		dir := c.config.Warehouse + "/t"
 		file := c.purge(dir)
@@ -249,7 +249,7 @@ func TestPurgeBehindSlowPurge(t *testing.T) {
 }
 
 // The log reports each purge that cannot delete all files. A table that is registered again keeps its files.
-func TestLogOfIncompletePurge(t *testing.T) {
+func TestIncompletePurgeIsLogged(t *testing.T) {
 	t.Parallel()
 	c, log := newTenants(t, "sqlite").withLog()
 	for _, name := range []string{"manifests", "metadata", "registered"} {

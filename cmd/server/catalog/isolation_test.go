@@ -181,7 +181,7 @@ func (c tenants) expectRejected(who, dir string) {
 }
 
 // No request lets a principal choose a folder that overlaps with a table that it may not write, or with future tables.
-func TestOverlappingLocationsAreRefused(t *testing.T) {
+func TestOverlappingLocationsAreRejected(t *testing.T) {
 	onAllTenants(t, func(_ *testing.T, c tenants) {
 		w := c.config.Warehouse
 		for _, location := range []string{w, strings.TrimSuffix(w, "/w")} { // still without tables
@@ -224,7 +224,7 @@ func TestOverlappingLocationsAreRefused(t *testing.T) {
 }
 
 // Credentials for the folder of a future namespace do not cover its tables, and an existing namespace keeps others out.
-func TestFoldersOfNamespaces(t *testing.T) {
+func TestNamespaceDirectories(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
 	w := c.config.Warehouse
@@ -253,7 +253,7 @@ func TestFoldersOfNamespaces(t *testing.T) {
 }
 
 // If tables overlap, credentials allow only what the principal may do with all of them.
-func TestCredentialsOfOverlappingTables(t *testing.T) {
+func TestCredentialsForOverlappingTables(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
 	before := c.withoutCredentials()
@@ -281,7 +281,7 @@ func TestCredentialsOfOverlappingTables(t *testing.T) {
 }
 
 // Tables of one namespace can share a folder, but then cannot leave the namespace.
-func TestSharedFolderInNamespace(t *testing.T) {
+func TestSharedDirectoryInNamespace(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
 	shared := c.config.Warehouse + "/shared"
@@ -308,7 +308,7 @@ func TestSharedFolderInNamespace(t *testing.T) {
 }
 
 // A replay has the access of today, not that of the first response.
-func TestCredentialsOfOldRequests(t *testing.T) {
+func TestReplayedCredentialsUseCurrentAccess(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
 	key, body := newKey(), newTable("t", `"stage-create":true`)
@@ -325,7 +325,7 @@ func TestCredentialsOfOldRequests(t *testing.T) {
 }
 
 // The location in a metadata file that was changed in the object store gives no access.
-func TestCredentialsOfChangedFile(t *testing.T) {
+func TestAlteredMetadataFileGrantsNoAccess(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
 	home := c.expect(200, "write", "owner", "/owner/tables", newTable("t")).metadata()["location"].(string)

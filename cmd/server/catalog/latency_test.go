@@ -74,7 +74,7 @@ func (c tenants) startDeletions() (stop func()) {
 	}
 }
 
-func TestDistantPurge(t *testing.T) {
+func TestRemotePurge(t *testing.T) {
 	onFakeClock(t, func(t *testing.T, c tenants) {
 		dir, _, files := c.withAppends(testtable.Appends{Count: 200})
 		c.drop("owner", "/owner/tables/t?purgeRequested=true")
@@ -85,7 +85,7 @@ func TestDistantPurge(t *testing.T) {
 	})
 }
 
-func TestDistantPurgesOfManyTables(t *testing.T) {
+func TestRemotePurgeOfManyTables(t *testing.T) {
 	onFakeClock(t, func(_ *testing.T, c tenants) {
 		for i := range 20 {
 			c.purge(fmt.Sprint(c.config.Warehouse, "/t", i))
@@ -94,7 +94,7 @@ func TestDistantPurgesOfManyTables(t *testing.T) {
 	})
 }
 
-func TestDistantIncrementalPlan(t *testing.T) {
+func TestRemoteIncrementalPlan(t *testing.T) {
 	onFakeClock(t, func(t *testing.T, c tenants) {
 		c.withAppends(testtable.Appends{Count: 201})
 		c.expectRoundTrips(12, func() {
@@ -106,7 +106,7 @@ func TestDistantIncrementalPlan(t *testing.T) {
 	})
 }
 
-func TestDistantSearchForImportedFile(t *testing.T) {
+func TestRemoteSearchForImportedFile(t *testing.T) {
 	onFakeClock(t, func(_ *testing.T, c tenants) {
 		c.withAppends(testtable.Appends{Count: 500, FirstFile: c.config.Warehouse + "/hive/1.parquet"})
 		c.expectRoundTrips(12, func() { c.expect(200, "", "owner", "/owner/tables/t", "") })
@@ -119,7 +119,7 @@ func TestDistantSearchForImportedFile(t *testing.T) {
 	})
 }
 
-func TestDistantReleaseOfFolder(t *testing.T) {
+func TestRemoteClaimRelease(t *testing.T) {
 	onFakeClock(t, func(_ *testing.T, c tenants) {
 		c.withAppends(testtable.Appends{Count: 100})
 		for _, name := range []string{"/first", "/second"} {
@@ -132,7 +132,7 @@ func TestDistantReleaseOfFolder(t *testing.T) {
 	})
 }
 
-func TestDistantFoldersOfDroppedTables(t *testing.T) {
+func TestRemoteDroppedTableDirectories(t *testing.T) {
 	onFakeClock(t, func(_ *testing.T, c tenants) {
 		dir := c.config.Warehouse + "/many"
 		for i := range 30 {
@@ -146,7 +146,7 @@ func TestDistantFoldersOfDroppedTables(t *testing.T) {
 const keepsOneVersion = `"properties":{"write.metadata.delete-after-commit.enabled":"true","write.metadata.previous-versions-max":"1"}`
 
 // Old metadata files wait neither for each other, nor for a purge.
-func TestDistantOldMetadataFiles(t *testing.T) {
+func TestRemoteOldMetadataFiles(t *testing.T) {
 	onFakeClock(t, func(t *testing.T, c tenants) {
 		c.purge(c.config.Warehouse + "/purged")
 		c.expectWithoutCredentials(200, "/owner/tables", newTable("t", keepsOneVersion))

@@ -45,7 +45,7 @@ func (s server) loadNamespace(levels ...string) response {
 }
 
 // Trino stages its tables in the location of the namespace. The catalog puts its own there too.
-func TestLocationOfNamespace(t *testing.T) {
+func TestNamespaceLocation(t *testing.T) {
 	t.Parallel()
 	s := start(t, catalog.Config{}).withNamespace()
 	for i, c := range [][2]string{
@@ -79,7 +79,7 @@ func TestCreateNamespace(t *testing.T) {
 }
 
 // The response to HEAD has no body.
-func TestMissingNamespaceExists(t *testing.T) {
+func TestHeadOfMissingNamespace(t *testing.T) {
 	t.Parallel()
 	r := start(t, catalog.Config{}).do("HEAD", namespacePath("none"), "")
 	if r.status != 404 || r.text != "" || r.header.Get("Content-Type") != "" {

@@ -38,7 +38,7 @@ func (c tenants) includeImportedDir() {
 }
 
 // Credentials that cover only a part of a table must not replace the client's own keys.
-func TestFilesOutsideOfFolders(t *testing.T) {
+func TestFilesOutsideTableDirectories(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
 	importFile(t, c)
@@ -119,7 +119,7 @@ func (c tenants) restoreBucket() {
 }
 
 // A folder is released only with the proof that no snapshot has files in it.
-func TestReleaseOfFolderWithData(t *testing.T) {
+func TestReleaseClaimOnDirectoryWithData(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
 	dir, imported := c.config.Warehouse+"/hive", importFile(t, c)

@@ -291,7 +291,7 @@ func TestPurgeWithDamagedManifest(t *testing.T) {
 
 // Metadata can contain any path. A plan does not show whether a file outside of the catalog's
 // locations exists.
-func TestPlanOutside(t *testing.T) {
+func TestPlanOutsideAllowedLocations(t *testing.T) {
 	t.Parallel()
 	s, _, outside := startConfined(t, &testLog{})
 	for i, file := range []string{outside + "/m.metadata.json", outside + "/none"} {

@@ -216,7 +216,7 @@ func TestPlanWithSnapshotSchema(t *testing.T) {
 }
 
 // A plan ends when its files have as many rows as the client asks for.
-func TestPlanOfFewRows(t *testing.T) {
+func TestPlanWithMinRowsRequested(t *testing.T) {
 	t.Parallel()
 	l := newLake(t, start(t, catalog.Config{}).withNamespace())
 	changed := l.table("t", true, iceberg.Properties{table.WriteDeleteModeKey: table.WriteModeMergeOnRead})

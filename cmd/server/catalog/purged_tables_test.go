@@ -106,7 +106,7 @@ func (p purgedTable) followManual(table string) {
 	p.execute(values.Replace(string(statement)))
 }
 
-func TestRegistrationBetweenAttemptsOfPurge(t *testing.T) {
+func TestRegistrationBetweenPurgeAttempts(t *testing.T) {
 	onAllTenants(t, func(_ *testing.T, c tenants) {
 		p := c.dropWithBackup(3)
 		p.failAttempt(0)
@@ -163,7 +163,7 @@ func TestRegistrationOfRestoredTable(t *testing.T) {
 }
 
 // The registration starts no further attempt, and ends the purge for good.
-func TestRestoreBetweenAttemptsOfPurge(t *testing.T) {
+func TestRestoreBetweenPurgeAttempts(t *testing.T) {
 	onAllTenants(t, func(_ *testing.T, c tenants) {
 		p := c.dropWithBackup(3)
 		p.failAttempt(0)
@@ -176,7 +176,7 @@ func TestRestoreBetweenAttemptsOfPurge(t *testing.T) {
 	})
 }
 
-func TestManualForPurgedTable(t *testing.T) {
+func TestDocumentedRestoreOfPurgedTable(t *testing.T) {
 	onAllTenants(t, func(_ *testing.T, c tenants) {
 		p := c.dropWithBackup(3)
 		p.failAttempt(0)
@@ -194,7 +194,7 @@ func TestManualForPurgedTable(t *testing.T) {
 	})
 }
 
-func TestCheckOfRestoredTableInDistantStorage(t *testing.T) {
+func TestRestoredTableCheckOnRemoteStorage(t *testing.T) {
 	onFakeClock(t, func(_ *testing.T, c tenants) {
 		p := c.dropWithBackup(200)
 		p.finishPurges()

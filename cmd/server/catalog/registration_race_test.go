@@ -87,7 +87,7 @@ func TestRegistrationBeforePurge(t *testing.T) {
 	})
 }
 
-func TestRegistrationDuringDeletionOfOldFile(t *testing.T) {
+func TestRegistrationDuringOldFileDeletion(t *testing.T) {
 	onFakeClock(t, func(_ *testing.T, c tenants) {
 		old := c.expectWithoutCredentials(200, "/owner/tables", newTable("t", keepsOneVersion)).metadataLocation()
 		for _, value := range strings.Fields("a b") {

@@ -63,7 +63,7 @@ func TestReplaysWithoutFiles(t *testing.T) {
 }
 
 // A record keeps up to 32 KiB of metadata, and more for a creation.
-func TestLimitsOfStoredMetadata(t *testing.T) {
+func TestStoredMetadataLimits(t *testing.T) {
 	onSQLite(t, catalog.Config{}, func(t *testing.T, s server) {
 		_, wideCreation := s.postWithKey(tablesPath, withComment(newTable("wide"), 250<<10))
 		_, largeStaging := s.postWithKey(tablesPath, newLargeTable("staged", stageCreate))

@@ -259,7 +259,7 @@ func (s server) checkLocationRejected(t *testing.T, location, message string) {
 }
 
 // Clients cannot make the server read or write files outside of its locations, also not by a link.
-func TestLocationsOutside(t *testing.T) {
+func TestDisallowedLocations(t *testing.T) {
 	t.Parallel()
 	var log testLog
 	s, more, outside := startConfined(t, &log)
@@ -338,7 +338,7 @@ func TestPurge(t *testing.T) {
 
 // Metadata can contain any path. A purge deletes no files outside of the catalog's locations, and
 // logs them.
-func TestPurgeOutside(t *testing.T) {
+func TestPurgeSkipsDisallowedLocations(t *testing.T) {
 	t.Parallel()
 	var log testLog
 	s, _, outside := startConfined(t, &log)

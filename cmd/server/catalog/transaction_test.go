@@ -68,7 +68,7 @@ func TestTransactionWinsAgainstABusyWriter(t *testing.T) {
 }
 
 // A rename keeps the version of an entry, and a drop leaves no row to compare.
-func TestTransactionNoticesThatATableIsGone(t *testing.T) {
+func TestTransactionDetectsDroppedTable(t *testing.T) {
 	t.Parallel()
 	const rename = `{"source":{"namespace":["ns"],"name":"b"},"destination":{"namespace":["ns"],"name":"c"}}`
 	for kind := range databases {
@@ -96,7 +96,7 @@ func TestTransactionNoticesThatATableIsGone(t *testing.T) {
 	}
 }
 
-func TestWaitsOfATransactionDoNotGrowWithItsTables(t *testing.T) {
+func TestTransactionRoundTripsAreConstant(t *testing.T) {
 	t.Parallel()
 	proxy, dsn := testdb.Postgres(t).Proxy(t, testdb.Postgres(t).Database(t))
 	bucket, warehouse := newBucket(t)

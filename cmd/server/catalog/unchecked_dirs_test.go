@@ -11,7 +11,7 @@ import (
 
 // A write.data.path set under an earlier release is claimed only if nothing indicates another
 // owner. Other tables keep their credentials.
-func TestUncheckedFolders(t *testing.T) {
+func TestUncheckedDirectories(t *testing.T) {
 	for name, upgrade := range map[string]func(c tenants){
 		"from a release without claims":     func(c tenants) { c.forget("iceberg_claims") },
 		"from a server without credentials": func(tenants) {},
@@ -101,7 +101,7 @@ func (c tenants) updateClaims(change string) {
 }
 
 // A table that was created under release 0.4 keeps its folders, unless they have a table of another namespace or an unknown table.
-func TestClaimsOfRelease04(t *testing.T) {
+func TestClaimsFromRelease04(t *testing.T) {
 	onAllTenants(t, func(t *testing.T, c tenants) {
 		w, trusting := c.config.Warehouse, c.withoutCredentials()
 		dataIn := func(dir string) string { return withProperty("write.data.path", w+dir) }
@@ -186,7 +186,7 @@ func TestRequestsBeforeCheck(t *testing.T) {
 }
 
 // A drop does not give a table the files that the check has refused.
-func TestDropAfterRefusal(t *testing.T) {
+func TestDropAfterRejectedClaim(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
 	raw := c.config.Warehouse + "/raw"
@@ -281,7 +281,7 @@ func TestCredentialsWhileListingIsDenied(t *testing.T) {
 }
 
 // A new node protects the locations of a release without claims from its first request on.
-func TestRequestsBeforeRecord(t *testing.T) {
+func TestRequestsBeforeClaimsAreRecorded(t *testing.T) {
 	onAllTenants(t, func(_ *testing.T, c tenants) {
 		w, before := c.config.Warehouse, c.withoutCredentials()
 		before.expect(200, "", "owner", "/owner/tables", newTable("pay", inDir(w+"/gold/pay")))
@@ -294,7 +294,7 @@ func TestRequestsBeforeRecord(t *testing.T) {
 }
 
 // Folders that fail stop no other folder, and the check reports them.
-func TestCheckWithFailingFolders(t *testing.T) {
+func TestCheckWithFailingDirectories(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
 	w, before := c.config.Warehouse, c.withoutCredentials()
@@ -311,7 +311,7 @@ func TestCheckWithFailingFolders(t *testing.T) {
 }
 
 // If silent folders occupy the check, a table that a client loads still gets its folder.
-func TestCheckOfRequestedFolder(t *testing.T) {
+func TestRequestedDirectoryIsCheckedFirst(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
 	w, before := c.config.Warehouse, c.withoutCredentials()
@@ -340,7 +340,7 @@ func TestCheckOfRequestedFolder(t *testing.T) {
 }
 
 // The check of many tables with one data path lists it once, and does not read all their claims for each table.
-func TestCostOfSharedFolderCheck(t *testing.T) {
+func TestSharedDirectoryCheckCost(t *testing.T) {
 	t.Parallel()
 	const count = 120
 	c := newTenants(t, "sqlite")

@@ -41,7 +41,7 @@ func TestAudienceListWithComma(t *testing.T) {
 	}
 }
 
-func TestSpellingsOfNumbersAndBooleans(t *testing.T) {
+func TestNumberAndBooleanSpellings(t *testing.T) {
 	t.Parallel()
 	s := mustLoad(t, "idempotency: {enabled: True, max-entries: 20_000, max-bytes: 0x100}\ncatalog.io: {adls.auth.managed-identity.enabled: True}", nil, nil)
 	if i := s.Idempotency; !i.Enabled || i.MaxEntries != 20000 || i.MaxBytes != 256 || s.Catalog.IO["adls.auth.managed-identity.enabled"] != "true" {

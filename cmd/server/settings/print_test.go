@@ -63,8 +63,8 @@ func TestSecretsAreNotInErrors(t *testing.T) {
 	}
 }
 
-// TestRefusedSecretsAreNotQuoted checks errors for invalid values that may contain a secret.
-func TestRefusedSecretsAreNotQuoted(t *testing.T) {
+// TestRejectedSecretsAreNotQuoted checks errors for invalid values that may contain a secret.
+func TestRejectedSecretsAreNotQuoted(t *testing.T) {
 	t.Parallel()
 	for key, values := range map[string][]string{
 		"catalog.io": {

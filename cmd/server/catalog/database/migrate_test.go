@@ -8,7 +8,7 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 )
 
-func TestDatabaseOfJDBCCatalog(t *testing.T) {
+func TestMigrateRejectsJDBCCatalogDatabase(t *testing.T) {
 	t.Parallel()
 	for name, dsn := range dsns {
 		db := open(t, dsn(t))
@@ -26,7 +26,7 @@ func TestDatabaseOfJDBCCatalog(t *testing.T) {
 	}
 }
 
-func TestColumnsOfLaterRelease(t *testing.T) {
+func TestReadsTolerateNewerColumns(t *testing.T) {
 	t.Parallel()
 	for name, dsn := range dsns {
 		db := open(t, dsn(t))

@@ -68,8 +68,8 @@ func planAndPurge(t *testing.T, list, manifest []byte) (planned int, planErr, pu
 	return planned, planErr, purge.Table(t.Context(), of, storage, func(string) {}, func([]string) error { return nil })
 }
 
-// TestHarmfulManifests checks that planning returns an error instead of panicking.
-func TestHarmfulManifests(t *testing.T) {
+// TestMaliciousManifests checks that planning returns an error instead of panicking.
+func TestMaliciousManifests(t *testing.T) {
 	t.Parallel()
 	valid := metadatatest.Manifest(t, partitionValue)
 	for _, c := range []struct {

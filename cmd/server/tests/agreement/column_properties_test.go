@@ -12,7 +12,7 @@ import (
 )
 
 // Once the table and its metadata file are gone, a replay shows exactly what the record contains.
-func TestColumnNameMakesNoSecret(t *testing.T) {
+func TestColumnNameIsNotTreatedAsSecret(t *testing.T) {
 	const bloomFilter = "write.parquet.bloom-filter-enabled.column.session_id"
 	for name, start := range binaries() {
 		t.Run(name, func(t *testing.T) {

@@ -49,8 +49,8 @@ func manyFields(size int) string {
 	return strings.TrimSuffix(text.String(), ",")
 }
 
-// TestBodiesWithoutRights sends large bodies as a principal without permissions.
-func TestBodiesWithoutRights(t *testing.T) {
+// TestUnauthorizedBodiesAreNotRead sends large bodies as a principal without permissions.
+func TestUnauthorizedBodiesAreNotRead(t *testing.T) {
 	body := `{"name":"t",` + manyFields(60<<20) + `}`
 	for name, path := range map[string]string{
 		"createTable":       "/v1/namespaces/ns/tables",

@@ -77,8 +77,8 @@ func TestFilesOfAnotherTable(t *testing.T) {
 	}.run(t)
 }
 
-// TestReadWithTheRightToDrop tries to read a table with only the drop permission.
-func TestReadWithTheRightToDrop(t *testing.T) {
+// TestReadWithOnlyDropPermission tries to read a table with only the drop permission.
+func TestReadWithOnlyDropPermission(t *testing.T) {
 	attack{
 		authorization: true,
 		rules:         `{principal: stranger, actions: [drop], namespace: ns}, {principal: stranger, actions: ["*"], namespace: own}`,

@@ -248,8 +248,8 @@ func TestRepeats(t *testing.T) {
 	}
 }
 
-// TestLeftReservations checks the reservations at the end of a run.
-func TestLeftReservations(t *testing.T) {
+// TestLeftoverReservations checks the reservations at the end of a run.
+func TestLeftoverReservations(t *testing.T) {
 	t.Parallel()
 	r := validRun()
 	byKey := map[string]*mutation{}

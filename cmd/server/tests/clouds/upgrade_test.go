@@ -13,7 +13,7 @@ import (
 
 // Release 0.5 has accepted a backslash in a location on SeaweedFS, which reads it as a slash. Such a table must still work,
 // and no other location with a backslash may reach a file.
-func TestBackslashOfEarlierRelease(t *testing.T) {
+func TestBackslashKeysFromEarlierRelease(t *testing.T) {
 	t.Parallel()
 	source, err := testproc.ReleaseSource("53398fde")
 	check(t, err)

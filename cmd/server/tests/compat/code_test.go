@@ -30,7 +30,7 @@ func TestGoAPI(t *testing.T) {
 		}
 		changes := run(t, ".", apidiff, "-m", "-incompatible", before, after)
 		changes = removedTestPackage.ReplaceAllString(changes, "")
-		if changes = typeChangeInForward.ReplaceAllString(changes, ""); changes != "" { // TestForwards checks those types
+		if changes = typeChangeInForward.ReplaceAllString(changes, ""); changes != "" { // TestForwardedNamesKeepTheirTypes checks those types
 			t.Errorf("the API has incompatible changes since %s:\n%s", baseline.commit, changes)
 		}
 	})
@@ -105,8 +105,8 @@ func TestMiddlewareServer(t *testing.T) {
 	}
 }
 
-// TestServerOfInit runs the baseline's conformance suite on the server that the baseline's "gen init" writes.
-func TestServerOfInit(t *testing.T) {
+// TestStarterServerConformance runs the baseline's conformance suite on the server that the baseline's "gen init" writes.
+func TestStarterServerConformance(t *testing.T) {
 	t.Parallel()
 	forEachBaseline(t, testServerOfInit)
 }

@@ -24,8 +24,8 @@ var forwards = []string{
 
 var typeChangeInForward = regexp.MustCompile(`(?m)^- \.(?:/cmd/server)?/(` + strings.Join(forwards, "|") + `)\.\S+: changed from .*\n`)
 
-// TestForwards compiles a program that needs each released name of the forwards with its released type.
-func TestForwards(t *testing.T) {
+// TestForwardedNamesKeepTheirTypes compiles a program that needs each released name of the forwards with its released type.
+func TestForwardedNamesKeepTheirTypes(t *testing.T) {
 	t.Parallel()
 	forEachBaseline(t, func(t *testing.T, baseline release) {
 		list := []string{"list", "-export", "-f", "{{.ImportPath}} {{.Export}}"}

@@ -12,9 +12,9 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// TestUpgradeOfInit commits to one table with the server that 865bd0a's "gen init" wrote, then with that server after the
+// TestStarterDataSurvivesUpgrades commits to one table with the server that 865bd0a's "gen init" wrote, then with that server after the
 // steps "Keep your code" of the upgrade page of 0.4, and then with a new server.
-func TestUpgradeOfInit(t *testing.T) {
+func TestStarterDataSurvivesUpgrades(t *testing.T) {
 	t.Parallel()
 	baseline, data, commits := releaseOf(t, "865bd0a"), t.TempDir(), 0
 	use := func(name, source string) {

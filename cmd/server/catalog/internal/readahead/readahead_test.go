@@ -13,7 +13,7 @@ type panicking struct{ iceio.IO }
 
 func (panicking) Open(string) (iceio.File, error) { panic("broken authorizer") }
 
-func TestPanicOfDownloadIsAnError(t *testing.T) {
+func TestDownloadPanicBecomesError(t *testing.T) {
 	files := readahead.New(panicking{}, []string{"a", "b"})
 	defer files.Close()
 	_, err := files.Open("a")

@@ -86,7 +86,7 @@ func TestCloudErrors(t *testing.T) {
 }
 
 // The context is canceled as soon as the store receives the request.
-func TestEachOperationReportsItsEndedContext(t *testing.T) {
+func TestOperationsReportCanceledContext(t *testing.T) {
 	for name, operation := range map[string]func(context.Context, *files.Store, string) error{
 		"read": func(ctx context.Context, s *files.Store, at string) error { _, err := s.Read(ctx, at); return err },
 		"stat": func(ctx context.Context, s *files.Store, at string) error { _, err := s.Stat(ctx, at); return err },

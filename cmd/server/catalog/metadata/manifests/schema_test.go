@@ -27,7 +27,7 @@ func record(name string, types ...string) string {
 }
 
 // A null value takes no bytes, so a small block could expand to gigabytes.
-func TestValuesWithoutBytes(t *testing.T) {
+func TestZeroByteValuesAreLimited(t *testing.T) {
 	t.Parallel()
 	const nulls = `{"type":"array","items":"null"}`
 	doubled := record("d0", `"null"`)

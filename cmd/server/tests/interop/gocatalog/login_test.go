@@ -59,8 +59,8 @@ func (c *counter) RoundTrip(r *http.Request) (*http.Response, error) {
 	return http.DefaultTransport.RoundTrip(r)
 }
 
-// TestLoginRefused checks the error for wrong credentials, and that the client does not retry.
-func TestLoginRefused(t *testing.T) {
+// TestLoginRejected checks the error for wrong credentials, and that the client does not retry.
+func TestLoginRejected(t *testing.T) {
 	t.Parallel()
 	id, _, _ := strings.Cut(secret(t, "ALICE_CREDENTIAL"), ":")
 	for name, c := range map[string]struct {
@@ -86,9 +86,9 @@ func TestLoginRefused(t *testing.T) {
 	}
 }
 
-// TestLoginRights checks the permissions of bob, who may list everything, read open_*, and read and
+// TestLoginPermissions checks the permissions of bob, who may list everything, read open_*, and read and
 // write shared_*.
-func TestLoginRights(t *testing.T) {
+func TestLoginPermissions(t *testing.T) {
 	t.Parallel()
 	alice := connect(t, rest.WithOAuthToken(secret(t, "ALICE_TOKEN")))
 	bob := connect(t, rest.WithCredential(secret(t, "BOB_CREDENTIAL")))

@@ -92,8 +92,8 @@ func replaceView(t *testing.T, c *rest.Catalog, v *view.View) *view.View {
 	return replaced
 }
 
-// TestNamesOfViewsAndTables checks that a view and a table cannot have the same name.
-func TestNamesOfViewsAndTables(t *testing.T) {
+// TestViewAndTableNameConflicts checks that a view and a table cannot have the same name.
+func TestViewAndTableNameConflicts(t *testing.T) {
 	t.Parallel()
 	c := connect(t)
 	ns := newNamespace(t, c)
