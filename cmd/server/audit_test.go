@@ -150,7 +150,7 @@ func TestConnectionWorksAfterSlowAuditLine(t *testing.T) {
 	}
 }
 
-// Each request has the groups of its own token, also a replay, and also when the handler checks the right on a file.
+// Each request has the groups of its own token, also a replay, and also when the handler checks permission on a file.
 func TestGroupsComeFromEachRequestsToken(t *testing.T) {
 	t.Parallel()
 	issuer := authtest.NewIssuer(t)

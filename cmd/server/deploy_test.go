@@ -215,7 +215,7 @@ func readDockerfile(t *testing.T) map[string][]string {
 	return all
 }
 
-// TestImage checks the Dockerfile: it copies existing files, and the user owns the data folder.
+// TestImage checks the Dockerfile: it copies existing files, and the user owns the data directory.
 func TestImage(t *testing.T) {
 	t.Parallel()
 	image := readDockerfile(t)

@@ -67,7 +67,7 @@ func TestExitCodes(t *testing.T) {
 	}
 }
 
-// TestUnusableDataDirectory checks that the error names the folder.
+// TestUnusableDataDirectory checks that the error names the directory.
 func TestUnusableDataDirectory(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

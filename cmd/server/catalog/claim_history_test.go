@@ -16,7 +16,7 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// Parallel creations in one folder all succeed, and none of them runs twice.
+// Parallel creations in one directory all succeed, and none of them runs twice.
 func TestParallelCreatesInSharedDirectory(t *testing.T) {
 	onAllTenants(t, func(t *testing.T, c tenants) {
 		const count = 12
@@ -24,7 +24,7 @@ func TestParallelCreatesInSharedDirectory(t *testing.T) {
 		var writes atomic.Int32
 		allChecked := make(chan struct{})
 		var names sync.Map
-		wait := func(name string) { // each request has checked the folder before the first one claims it
+		wait := func(name string) { // each request has checked the directory before the first one claims it
 			if _, isKnown := names.LoadOrStore(name, true); !isKnown && writes.Add(1) == count {
 				close(allChecked)
 			}
@@ -91,7 +91,7 @@ func TestDeletionsInReusedDirectory(t *testing.T) {
 	}
 }
 
-// The files of a dropped table stay protected after the purge of a later table with the same name and folder.
+// The files of a dropped table stay protected after the purge of a later table with the same name and directory.
 func TestPurgeKeepsPredecessorClaim(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite").withoutCredentials()
@@ -113,7 +113,7 @@ func (c tenants) exists(file string) bool {
 	return err == nil
 }
 
-// Credentials that were issued for a folder never reach the next table of another namespace.
+// Credentials that were issued for a directory never reach the next table of another namespace.
 func TestDirectoriesStayReserved(t *testing.T) {
 	onAllTenants(t, func(t *testing.T, c tenants) {
 		w, key := c.config.Warehouse, newKey()
@@ -207,7 +207,7 @@ func TestCostIsIndependentOfHistory(t *testing.T) {
 		plain.expectConstantCost("table", func(c tenants, i int) {
 			c.expect(200, "", "owner", "/owner/tables/t", setLocation(fmt.Sprint(w, "/t-", i)))
 		})
-		// The oldest folder follows the table through a rename, a drop and a registration.
+		// The oldest directory follows the table through a rename, a drop and a registration.
 		plain.rename(204, "admin", "owner.t", "stranger.t")
 		plain.expect(403, "", "owner", "/owner/tables", newTable("other", inDir(w+"/first")))
 		file := plain.expect(200, "", "stranger", "/stranger/tables/t", "").metadataLocation()
@@ -230,7 +230,7 @@ func TestCostIsIndependentOfHistory(t *testing.T) {
 	})
 }
 
-// The files of purged tables in a shared folder still need the rights on all their names.
+// The files of purged tables in a shared directory still need permission on all their names.
 func TestPurgedTablesStillRequirePermission(t *testing.T) {
 	t.Parallel()
 	// The name of each principal is the pattern of its rule. After "!", it is the pattern of the names that are denied.

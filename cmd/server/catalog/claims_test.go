@@ -14,7 +14,7 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit"
 )
 
-// Of several principals that ask two nodes for overlapping folders at the same time, exactly one succeeds.
+// Of several principals that ask two nodes for overlapping directories at the same time, exactly one succeeds.
 func TestClaimsAreAtomic(t *testing.T) {
 	onAllTenants(t, func(t *testing.T, c tenants) {
 		nodes := []tenants{c, c.start()}
@@ -46,7 +46,7 @@ func TestClaimsAreAtomic(t *testing.T) {
 	})
 }
 
-// A rival claims the folder after the check, while the first request writes its metadata file.
+// A concurrent writer claims the directory after the check, while the first request writes its metadata file.
 func TestClaimAfterCheck(t *testing.T) {
 	onAllTenants(t, func(_ *testing.T, c tenants) {
 		dir := c.config.Warehouse + "/contested"
@@ -59,7 +59,7 @@ func TestClaimAfterCheck(t *testing.T) {
 	})
 }
 
-// The folders of tables that an earlier release has written are protected, and their owners get credentials for them.
+// The directories of tables that an earlier release has written are protected, and their owners get credentials for them.
 func TestDirectoriesFromEarlierReleases(t *testing.T) {
 	onAllTenants(t, func(t *testing.T, c tenants) {
 		w := c.config.Warehouse
@@ -167,7 +167,7 @@ func TestClaimsEndWhenFilesAreGone(t *testing.T) {
 	c.expect(200, "write", "owner", "/owner/tables", newTable("failed", inDir(w+"/failed"), stageCreate))
 }
 
-// A move is refused if credentials could not cover the table afterwards. An administrator can release an earlier folder.
+// A move is refused if credentials could not cover the table afterwards. An administrator can release an earlier directory.
 func TestTooManyDirectories(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
@@ -198,7 +198,7 @@ func TestTooManyDirectories(t *testing.T) {
 	}
 }
 
-// A purge deletes no files in the folders of another table, also without credentials, and after that table was dropped.
+// A purge deletes no files in the directories of another table, also without credentials, and after that table was dropped.
 func TestPurgeSkipsOtherTablesDirectories(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite").withoutCredentials()
@@ -254,7 +254,7 @@ func TestUncheckedDirectoriesCannotBeClaimed(t *testing.T) {
 	c.expect(403, "", "stranger", "/stranger/properties", `{"updates":{`+inDir(w+"/external")+`}}`)
 }
 
-// The metadata file of an attempt that has not committed does not keep its retry out of the folder.
+// The metadata file of an attempt that has not committed does not keep its retry out of the directory.
 func TestFailedAttemptDoesNotBlockRetry(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")

@@ -82,7 +82,7 @@ func (c tenants) withLog() (tenants, *testproc.Log) {
 	return c.start(), log
 }
 
-// When a request gets a folder, the files of the purged table in it are gone. Trino lists the folder at once.
+// When a request gets a directory, the files of the purged table in it are gone. Trino lists the directory at once.
 func TestDirectoryReuseAfterPurge(t *testing.T) {
 	onAllTenants(t, func(t *testing.T, c tenants) {
 		for n, c := range []tenants{c, c.withoutCredentials()} {
@@ -206,7 +206,7 @@ func TestFailingPurgeUnblocksDirectory(t *testing.T) {
 	}
 }
 
-// A creation also waits for a purge that a node of release 0.5 has scheduled without its folder.
+// A creation also waits for a purge that a node of release 0.5 has scheduled without its directory.
 func TestPurgeScheduledByEarlierRelease(t *testing.T) {
 	onAllTenants(t, func(t *testing.T, c tenants) {
 		dir := c.config.Warehouse + "/t"

@@ -180,7 +180,7 @@ func (c tenants) expectRejected(who, dir string) {
 	}
 }
 
-// No request lets a principal choose a folder that overlaps with a table that it may not write, or with future tables.
+// No request lets a principal choose a directory that overlaps with a table that it may not write, or with future tables.
 func TestOverlappingLocationsAreRejected(t *testing.T) {
 	onAllTenants(t, func(_ *testing.T, c tenants) {
 		w := c.config.Warehouse
@@ -213,7 +213,7 @@ func TestOverlappingLocationsAreRejected(t *testing.T) {
 		c.expect(200, "", "stranger", "/stranger/properties", `{"updates":{`+inDir(home)+`}}`)
 		c.expect(403, "", "stranger", "/stranger/tables", newTable("t", inDir(home+"/data")))
 		c.expect(403, "", "stranger", "/stranger/tables", newTable("t"))
-		// These are other folders, although a collation may find them equal.
+		// These are other directories, although a collation may find them equal.
 		for i, dir := range []string{w + "/u/t", w + "/Ü/t", w + "/u\u0308/t", home + " ", home + "0", home + ".", long + "u", w + "/foreign/b"} {
 			c.expect(200, "write", "stranger", "/stranger/tables", newTable(strings.Repeat("t", i+1), inDir(dir)))
 		}
@@ -223,7 +223,7 @@ func TestOverlappingLocationsAreRejected(t *testing.T) {
 	})
 }
 
-// Credentials for the folder of a future namespace do not cover its tables, and an existing namespace keeps others out.
+// Credentials for the directory of a future namespace do not cover its tables, and an existing namespace keeps others out.
 func TestNamespaceDirectories(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
@@ -267,7 +267,7 @@ func TestCredentialsForOverlappingTables(t *testing.T) {
 			before.expect(200, "", "admin", "/owner/tables", other)
 			c.expect(200, access, who, table, "")
 			c.expect(map[string]int{"read": 200, "": 403}[access], access, who, table+"/credentials", "")
-			// The files of the other table stay in the shared folder.
+			// The files of the other table stay in the shared directory.
 			before.expect(200, "", "admin", "/owner/tables/"+name+who, setLocation(root+"/away/"+name))
 			c.expect(200, access, who, table, "")
 			c.drop("admin", "/owner/tables/"+name+who)
@@ -280,7 +280,7 @@ func TestCredentialsForOverlappingTables(t *testing.T) {
 	}
 }
 
-// Tables of one namespace can share a folder, but then cannot leave the namespace.
+// Tables of one namespace can share a directory, but then cannot leave the namespace.
 func TestSharedDirectoryInNamespace(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")

@@ -118,7 +118,7 @@ func (c tenants) restoreBucket() {
 	c.bucket.fail(nil)
 }
 
-// A folder is released only with the proof that no snapshot has files in it.
+// A directory is released only with the proof that no snapshot has files in it.
 func TestReleaseClaimOnDirectoryWithData(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")

@@ -11,7 +11,7 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/internal/testtable"
 )
 
-// A purge has failed for so long that its folder is open. Now it deletes files, but its lease does not show that to this node.
+// A purge has failed for so long that its directory is open. Now it deletes files, but its lease does not show that to this node.
 func TestRegistrationDuringLatePurge(t *testing.T) {
 	t.Parallel()
 	for name, lease := range map[string]time.Duration{"release 0.6": 10 * time.Minute, "clock ahead": time.Minute, "expired": -time.Second} {

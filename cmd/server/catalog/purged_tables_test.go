@@ -113,7 +113,7 @@ func TestRegistrationBetweenPurgeAttempts(t *testing.T) {
 		p.expectRejections(0)
 
 		p.execute("UPDATE iceberg_deletions SET attempts = 9")
-		p.failAttempt(time.Hour) // it opens the folder
+		p.failAttempt(time.Hour) // it opens the directory
 		p.expectRejections(time.Hour)
 
 		p.forget("iceberg_purges") // as if nodes of release 0.7 had run all attempts
@@ -131,7 +131,7 @@ func TestRegistrationAfterCrashInPurge(t *testing.T) {
 	p.start().expect(404, "", "admin", "/owner/register", registration("again", p.copyWith("location", p.dir+"-moved")))
 }
 
-// A new table in the opened folder ends the purge, which leaves the manifests and the metadata files.
+// A new table in the opened directory ends the purge, which leaves the manifests and the metadata files.
 func TestRegistrationAfterIncompletePurge(t *testing.T) {
 	t.Parallel()
 	p := newTenants(t, "sqlite").dropWithBackup(3)

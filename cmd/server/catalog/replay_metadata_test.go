@@ -126,7 +126,7 @@ func checkRecordsLack(t *testing.T, s server, secret string) {
 	}
 }
 
-// The replay for a purged table has no credentials for the next table in its folder.
+// The replay for a purged table has no credentials for the next table in its directory.
 func TestReplayWithCredentialsAfterPurge(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")

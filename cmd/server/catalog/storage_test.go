@@ -316,7 +316,7 @@ func (s server) purge(t *testing.T, table string) {
 	testkit.Wait(t, "the end of the deletions", func() bool { return s.query("SELECT count(*) FROM iceberg_deletions") == 0 })
 }
 
-// A purge deletes the files that the table's metadata contains, and keeps other files in the folder.
+// A purge deletes the files that the table's metadata contains, and keeps other files in the directory.
 func TestPurge(t *testing.T) {
 	onAllDatabases(t, modes, func(t *testing.T, s server) {
 		dir := filepath.Dir(diskPath(s.must(200, s.createTable("t")).metadataLocation()))
@@ -481,7 +481,7 @@ func TestFilesOfOtherTablesAreNotShown(t *testing.T) {
 			}
 		}
 	}
-	// A table in the folder of a namespace does not prevent other principals from creating tables there.
+	// A table in the directory of a namespace does not prevent other principals from creating tables there.
 	post("thief", "/thief/tables", newTable("wide", `"location":"`+warehouse+`/new"`))
 	post("new", "/new/tables", newTable("t"))
 	post("new", "/new/tables/s", creationOf(post("new", "/new/tables", newTable("s", `"stage-create":true`))))

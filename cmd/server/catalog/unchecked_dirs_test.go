@@ -83,7 +83,7 @@ func testUncheckedDirs(t *testing.T, upgrade func(c tenants)) {
 			}
 		}
 
-		// A refused folder keeps nobody out, and an administrator can grant it.
+		// A refused directory keeps nobody out, and an administrator can grant it.
 		c.expect(200, "write", "owner", "/owner/tables", newTable("new", inDir(w+"/gold/new")))
 		c.expect(200, "", "stranger", "/stranger/tables/raw", update(`{"action":"remove-properties","removals":["write.data.path"]}`))
 		c.expect(403, "", "stranger", "/stranger/tables/raw", setProperty("write.data.path", w+"/raw"))
@@ -100,7 +100,7 @@ func (c tenants) updateClaims(change string) {
 	c.check(err)
 }
 
-// A table that was created under release 0.4 keeps its folders, unless they have a table of another namespace or an unknown table.
+// A table that was created under release 0.4 keeps its directories, unless they have a table of another namespace or an unknown table.
 func TestClaimsFromRelease04(t *testing.T) {
 	onAllTenants(t, func(t *testing.T, c tenants) {
 		w, trusting := c.config.Warehouse, c.withoutCredentials()
@@ -148,7 +148,7 @@ func (c tenants) covers(who, table, dir string) bool {
 	return slices.Contains(strings.Fields(r.prefixes("")), dir)
 }
 
-// A node serves before the check. Until then, an unchecked claim gives no credentials, and no right to another folder.
+// A node serves before the check. Until then, an unchecked claim gives no credentials, and no permission for another directory.
 func TestRequestsBeforeCheck(t *testing.T) {
 	t.Parallel()
 	for name, check := range map[string]string{"release 0.4": "", "no credentials": "skipped"} {
@@ -172,7 +172,7 @@ func TestRequestsBeforeCheck(t *testing.T) {
 			c.expect(200, "", "stranger", "/stranger/register", registration("t", file, `"overwrite":true`))
 			expectUncovered()
 
-			// The check refuses the folder while a commit that keeps it writes its metadata file.
+			// The check refuses the directory while a commit that keeps it writes its metadata file.
 			c.bucket.onCall.Store(new(func(name string) {
 				if strings.HasPrefix(name, w+"/again") {
 					c.bucket.onCall.Store(nil)
@@ -293,7 +293,7 @@ func TestRequestsBeforeClaimsAreRecorded(t *testing.T) {
 	})
 }
 
-// Folders that fail stop no other folder, and the check reports them.
+// Directories that fail stop no other directory, and the check reports them.
 func TestCheckWithFailingDirectories(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
@@ -310,7 +310,7 @@ func TestCheckWithFailingDirectories(t *testing.T) {
 	}
 }
 
-// If silent folders occupy the check, a table that a client loads still gets its folder.
+// If silent directories occupy the check, a table that a client loads still gets its directory.
 func TestRequestedDirectoryIsCheckedFirst(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
@@ -331,7 +331,7 @@ func TestRequestedDirectoryIsCheckedFirst(t *testing.T) {
 	}))
 	created := false
 	c.runUntil(func() bool {
-		if !created && waiting.Load() > 0 { // the check has chosen its folders
+		if !created && waiting.Load() > 0 { // the check has chosen its directories
 			created = true
 			create("small")
 		}

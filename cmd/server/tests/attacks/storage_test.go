@@ -160,7 +160,7 @@ func checkUmask(s *server) {
 	}
 }
 
-// TestMissingLocations starts both catalogs with a folder that is missing, and with one that they cannot create.
+// TestMissingLocations starts both catalogs with a directory that is missing, and with one that they cannot create.
 func TestMissingLocations(t *testing.T) {
 	root := t.TempDir()
 	writeFile(t, root+"/file", "")

@@ -177,7 +177,7 @@ func TestWriteErrors(t *testing.T) {
 			t.Errorf("Write(%q) = %v, want Invalid", location, err)
 		}
 	}
-	// Not even root can create a folder in /proc.
+	// Not even root can create a directory in /proc.
 	if err := store.Write(t.Context(), "/proc/onceberg/file", nil); err == nil || fault.Is(err, fault.Invalid) {
 		t.Errorf("Write = %v, want a server-side error, because a full disk or missing permission is not the client's fault", err)
 	}

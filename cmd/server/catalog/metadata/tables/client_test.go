@@ -207,7 +207,7 @@ func TestConcurrentClients(t *testing.T) {
 	}
 }
 
-// A purge finds all files in the folder of a table.
+// A purge finds all files in the directory of a table.
 func TestPurgeOfClientTable(t *testing.T) {
 	t.Parallel()
 	s := newTestCatalog(t, "2")
