@@ -43,8 +43,8 @@ func TestStoragePropertiesWithoutEffect(t *testing.T) {
 		"adls.account-key":                   "adls.auth.shared-key.account.key",
 		"adls.sas-token.lake":                "adls.sas-token.ACCOUNT.dfs",
 		"adls.connection-string":             "adls.connection-string.ACCOUNT",
-		"adls.auth.shared-key.account.key":   "also needs adls.auth.shared-key.account.name",
-		"adls.client-id":                     "also needs adls.auth.managed-identity.enabled",
+		"adls.auth.shared-key.account.key":   "also requires adls.auth.shared-key.account.name",
+		"adls.client-id":                     "also requires adls.auth.managed-identity.enabled",
 		"adls.auth.managed-identity.enabled": "true or false",
 		"azure.access-key":                   "begin with s3., adls. or gcs.",
 	} {
