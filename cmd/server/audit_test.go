@@ -27,11 +27,11 @@ func (p *process) expectAudit(skip int, want ...string) {
 			Replayed                                               bool
 		}
 		if err := json.Unmarshal([]byte(text), &l); err != nil || strings.Contains(text, "s3cr3t") || strings.Contains(text, "token-of") {
-			p.t.Fatalf("not JSON, or with a secret: %s", text)
+			p.t.Fatalf("audit line is not valid JSON or contains a secret: %s", text)
 		}
 		if l.Msg == "audit" {
 			if l.Status == 403 && l.Reason == "" {
-				p.t.Errorf("a refusal without a reason: %s", text)
+				p.t.Errorf("audit line for a 403 has no reason: %s", text)
 			}
 			line := fmt.Sprintln(l.Principal, l.Operation, l.Objects, l.Result, l.Status, l.Replayed, l.Credentials+strings.Join(append(l.Options, l.Groups...), " "))
 			got = append(got, strings.TrimSpace(line))
@@ -103,7 +103,7 @@ func TestAuditLines(t *testing.T) {
 	}
 }
 
-func TestAuditOfTokens(t *testing.T) {
+func TestTokenRequestsAreAudited(t *testing.T) {
 	t.Parallel()
 	p := start(t, "--log.format=json", "--auth.type=tokens", "--auth.clients-file", writeFile(t, "clients", "etl "+tokenLine("s3cr3t", "ann")))
 	for _, client := range []string{"etl&client_secret=s3cr3t", "etl&client_secret=s3cr3t2", "s3cr3t&client_secret=etl"} {
@@ -112,7 +112,7 @@ func TestAuditOfTokens(t *testing.T) {
 	p.expectAudit(0, "ann getToken [etl] success 200 false token", "getToken [etl] refused 401 false", "getToken [] refused 401 false")
 }
 
-func TestAuditLineInText(t *testing.T) {
+func TestAuditLineInTextFormat(t *testing.T) {
 	t.Parallel()
 	for flag, lines := range map[string]int{"--log.audit=true": 1, "--log.audit=false": 0} {
 		p := start(t, flag, "--log.level=error")
@@ -120,7 +120,7 @@ func TestAuditLineInText(t *testing.T) {
 		p.stop()
 		const want = "objects=\"[`a\\\"\\n\\x1b\\u2028`]\" result=success"
 		if log := p.stderr.String(); strings.Count(log, "msg=audit") != lines || strings.Count(log, want) != lines {
-			t.Errorf("%s: %s", flag, log)
+			t.Errorf("with %s, want %d audit lines containing %q; log:\n%s", flag, lines, want, log)
 		}
 	}
 }
@@ -144,13 +144,14 @@ func TestConnectionWorksAfterSlowAuditLine(t *testing.T) {
 	for i, body := range []string{"", `{"namespace":["a"]}`} {
 		refused := p.do("POST", "/v1/namespaces", body)
 		if next := p.do("POST", "/v1/namespaces", fmt.Sprintf(`{"namespace":["%d"]}`, i), "Authorization", "Bearer token"); refused.status != 401 || next.status != 200 {
-			t.Errorf("%d for the body %q, then %d %s", refused.status, body, next.status, next.text)
+			t.Errorf("request with body %[2]q returned %[1]d and the next returned %[3]d %[4]s, want 401 and 200",
+				refused.status, body, next.status, next.text)
 		}
 	}
 }
 
-// Each request has the groups of its own token, also a replay, and also when the handler checks the right on a file.
-func TestGroupsOfEachRequest(t *testing.T) {
+// Each request has the groups of its own token, also a replay, and also when the handler checks permission on a file.
+func TestGroupsComeFromEachRequestsToken(t *testing.T) {
 	t.Parallel()
 	issuer := authtest.NewIssuer(t)
 	p := start(t, "--log.format=json", "--idempotency.enabled", "--auth.type=oidc", "--auth.oidc.issuer", issuer.URL, "--auth.oidc.audiences=a,b",

@@ -27,13 +27,13 @@ func TestFailingPurge(t *testing.T) {
 	create()
 	files, err := filepath.Glob(warehouse + "/t/metadata/*.json")
 	if len(files) != 1 {
-		t.Fatal(files, err)
+		t.Fatalf("found files %v, %v, want exactly one", files, err)
 	}
 	if err := os.WriteFile(files[0], []byte("damaged"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	p.do(http.MethodDelete, "/v1/namespaces/a/tables/t?purgeRequested=true", "")
-	p.waitForLog("files could not be deleted")
+	p.waitForLog("failed to delete files")
 	awaitCount("1")
 
 	os.Remove(files[0])

@@ -12,8 +12,8 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
 )
 
-// TestMySQLAccountOfTheManual migrates and serves with the privileges that the manual lists for each of the two.
-func TestMySQLAccountOfTheManual(t *testing.T) {
+// TestDocumentedMySQLGrants migrates and serves with the privileges that the manual lists for each of the two.
+func TestDocumentedMySQLGrants(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../../docs/server/databases.md")
 	if err != nil {
@@ -61,7 +61,7 @@ func TestMySQLAccountOfTheManual(t *testing.T) {
 		{"DELETE", "/v1/namespaces/a/tables/t?purgeRequested=true", ""},
 	} {
 		if r := p.do(request[0], request[1], request[2], "Idempotency-Key", newKey(t)); r.status >= 300 {
-			t.Errorf("%v: %d %s", request, r.status, r.text)
+			t.Errorf("request %v returned %d %s, want success", request, r.status, r.text)
 		}
 	}
 }

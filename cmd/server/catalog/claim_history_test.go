@@ -16,15 +16,15 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// Parallel creations in one folder all succeed, and none of them runs twice.
-func TestParallelCreationsInSharedFolder(t *testing.T) {
+// Parallel creations in one directory all succeed, and none of them runs twice.
+func TestParallelCreatesInSharedDirectory(t *testing.T) {
 	onAllTenants(t, func(t *testing.T, c tenants) {
 		const count = 12
 		nodes, shared := []tenants{c, c.start()}, withProperty("write.data.path", c.config.Warehouse+"/shared")
 		var writes atomic.Int32
 		allChecked := make(chan struct{})
 		var names sync.Map
-		wait := func(name string) { // each request has checked the folder before the first one claims it
+		wait := func(name string) { // each request has checked the directory before the first one claims it
 			if _, isKnown := names.LoadOrStore(name, true); !isKnown && writes.Add(1) == count {
 				close(allChecked)
 			}
@@ -39,20 +39,20 @@ func TestParallelCreationsInSharedFolder(t *testing.T) {
 			requests.Go(func() {
 				got := send(nodes[i%2].handler, "owner", "POST", "/v1/namespaces/owner/tables", newTable(fmt.Sprint("t", i), shared), wantCredentials...)
 				if got.secret() != "write" {
-					t.Errorf("%d %s", got.status, got.text)
+					t.Errorf("create returned %d %s, want write credentials", got.status, got.text)
 				}
 			})
 		}
 		requests.Wait()
 		if writes.Load() != count {
-			t.Errorf("%d creations have written %d metadata files", count, writes.Load())
+			t.Errorf("%d creations wrote %d metadata files, want one each", count, writes.Load())
 		}
 	})
 }
 
 // A table may delete its own files in a directory that another table has left, if the principal may
 // write that table.
-func TestDeletionsInReusedFolder(t *testing.T) {
+func TestDeletionsInReusedDirectory(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite").withoutCredentials()
 	const deletes = `"properties":{"write.metadata.delete-after-commit.enabled":"true","write.metadata.previous-versions-max":"1"}`
@@ -80,18 +80,19 @@ func TestDeletionsInReusedFolder(t *testing.T) {
 		last := c.expect(200, "", test.who, table, setProperty("a", "2")).metadataLocation()
 		c.finishPurges()
 		if c.exists(first) == test.isDeleted {
-			t.Errorf("%+v: the commit is wrong about the first metadata file", test)
+			t.Errorf("%+v: the commit did not handle the first metadata file as isDeleted specifies", test)
 		}
 		c.drop(test.who, table+"?purgeRequested=true")
 		c.finishPurges()
 		if c.exists(last) == (test.isDeleted && !test.isMoved) || !c.exists(foreign) {
-			t.Errorf("%+v: the purge has kept its file: %v, and that of the other table: %v", test, c.exists(last), c.exists(foreign))
+			t.Errorf("%+v: after the purge, its own file exists = %v and the other table's = %v, want %v and true",
+				test, c.exists(last), c.exists(foreign), !test.isDeleted || test.isMoved)
 		}
 	}
 }
 
-// The files of a dropped table stay protected after the purge of a later table with the same name and folder.
-func TestPurgeKeepsClaimOfPredecessor(t *testing.T) {
+// The files of a dropped table stay protected after the purge of a later table with the same name and directory.
+func TestPurgeKeepsPredecessorClaim(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite").withoutCredentials()
 	table := newTable("t", inDir(c.config.Warehouse+"/t"))
@@ -101,7 +102,7 @@ func TestPurgeKeepsClaimOfPredecessor(t *testing.T) {
 	c.drop("owner", "/owner/tables/t?purgeRequested=true")
 	c.finishPurges()
 	if c.exists(purged) {
-		t.Error("the purge has kept its own file")
+		t.Error("the purge did not delete its own file")
 	}
 	c.expect(403, "", "stranger", "/stranger/register", registration("t", kept))
 	c.expect(200, "", "owner", "/owner/register", registration("t", kept))
@@ -112,8 +113,8 @@ func (c tenants) exists(file string) bool {
 	return err == nil
 }
 
-// Credentials that were issued for a folder never reach the next table of another namespace.
-func TestFoldersStayReserved(t *testing.T) {
+// Credentials that were issued for a directory never reach the next table of another namespace.
+func TestDirectoriesStayReserved(t *testing.T) {
 	onAllTenants(t, func(t *testing.T, c tenants) {
 		w, key := c.config.Warehouse, newKey()
 		c.expect(200, "write", "stranger", "/stranger/tables", newTable("own"))
@@ -138,7 +139,7 @@ func TestFoldersStayReserved(t *testing.T) {
 			early.expectRejected("stranger", w+dir)
 		}
 		if r := c.expect(403, "", "admin", "/stranger/tables", newTable("t", inDir(w+"/purged"))); !strings.Contains(r.text, "until then") {
-			t.Error(r.text)
+			t.Errorf("403 body = %s, want it to say until when the directory is reserved", r.text)
 		}
 		c.expect(200, "write", "admin", "/owner/tables", newTable("staged", inDir(w+"/staged"), stageCreate))
 		c.expect(403, "", "admin", "/stranger/tables", newTable("t", inDir(w+"/staged")))
@@ -146,7 +147,7 @@ func TestFoldersStayReserved(t *testing.T) {
 		c.expect(403, "", "hr", "/hr/tables", newTable("t"))
 		c.expect(200, "", "late", "", `{"namespace":["late"]}`)
 		if location := c.expect(200, "write", "late", "/late/tables", newTable("t")).metadata()["location"].(string); strings.HasPrefix(location, w+"/late/") {
-			t.Errorf("the default location is %s", location)
+			t.Errorf("default table location = %s, want one outside the namespace's default directory", location)
 		}
 
 		c = c.after(62 * time.Minute)
@@ -186,12 +187,12 @@ func (c tenants) expectConstantCost(name string, round func(c tenants, i int)) {
 	}
 	early, last := costs[12], costs[len(costs)-1]
 	if c.t.Logf("%s: statements and rows: %v, then %v", name, early, last); last != early || last[1] == 0 {
-		c.t.Errorf("%s: the cost changes: %v", name, costs)
+		c.t.Errorf("%s: the cost is not constant: %v", name, costs)
 	}
 }
 
 // The cost of a request depends neither on the earlier locations of its table or view, nor on purged tables.
-func TestCostOfHistory(t *testing.T) {
+func TestCostIsIndependentOfHistory(t *testing.T) {
 	onAllTenants(t, func(t *testing.T, c tenants) {
 		w, plain := c.config.Warehouse, c.withoutCredentials()
 		c.expect(200, "", "owner", "/owner/views", newView("v"))
@@ -199,14 +200,14 @@ func TestCostOfHistory(t *testing.T) {
 			c.expect(200, "", "owner", "/owner/views/v", setLocation(fmt.Sprint(w, "/owner/v-", i)))
 		})
 		if n := c.countClaims("kind = 'view'"); n != 9 {
-			t.Errorf("the view has %d claims", n)
+			t.Errorf("the view has %d claims, want 9", n)
 		}
 
 		c.expect(200, "write", "owner", "/owner/tables", newTable("t", inDir(w+"/first")))
 		plain.expectConstantCost("table", func(c tenants, i int) {
 			c.expect(200, "", "owner", "/owner/tables/t", setLocation(fmt.Sprint(w, "/t-", i)))
 		})
-		// The oldest folder follows the table through a rename, a drop and a registration.
+		// The oldest directory follows the table through a rename, a drop and a registration.
 		plain.rename(204, "admin", "owner.t", "stranger.t")
 		plain.expect(403, "", "owner", "/owner/tables", newTable("other", inDir(w+"/first")))
 		file := plain.expect(200, "", "stranger", "/stranger/tables/t", "").metadataLocation()
@@ -229,8 +230,8 @@ func TestCostOfHistory(t *testing.T) {
 	})
 }
 
-// The files of purged tables in a shared folder still need the rights on all their names.
-func TestRightsOnPurgedTables(t *testing.T) {
+// The files of purged tables in a shared directory still need permission on all their names.
+func TestPurgedTablesStillRequirePermission(t *testing.T) {
 	t.Parallel()
 	// The name of each principal is the pattern of its rule. After "!", it is the pattern of the names that are denied.
 	byName := &authorizer{allow: func(who string, a catalog.Access) (bool, error) {

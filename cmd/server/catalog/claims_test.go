@@ -14,7 +14,7 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit"
 )
 
-// Of several principals that ask two nodes for overlapping folders at the same time, exactly one succeeds.
+// Of several principals that ask two nodes for overlapping directories at the same time, exactly one succeeds.
 func TestClaimsAreAtomic(t *testing.T) {
 	onAllTenants(t, func(t *testing.T, c tenants) {
 		nodes := []tenants{c, c.start()}
@@ -34,19 +34,19 @@ func TestClaimsAreAtomic(t *testing.T) {
 						winners.Add(1)
 					case 403:
 					default:
-						t.Errorf("%s: %d %s", r[0], got.status, got.text)
+						t.Errorf("create by %s returned %d %s, want 200 or 403", r[0], got.status, got.text)
 					}
 				})
 			}
 			requests.Wait()
 			if winners.Load() != 1 {
-				t.Errorf("round %d: %d requests got the folder", round, winners.Load())
+				t.Errorf("round %d: %d requests got the directory, want 1", round, winners.Load())
 			}
 		}
 	})
 }
 
-// A rival claims the folder after the check, while the first request writes its metadata file.
+// A concurrent writer claims the directory after the check, while the first request writes its metadata file.
 func TestClaimAfterCheck(t *testing.T) {
 	onAllTenants(t, func(_ *testing.T, c tenants) {
 		dir := c.config.Warehouse + "/contested"
@@ -59,8 +59,8 @@ func TestClaimAfterCheck(t *testing.T) {
 	})
 }
 
-// The folders of tables that an earlier release has written are protected, and their owners get credentials for them.
-func TestFoldersOfEarlierReleases(t *testing.T) {
+// The directories of tables that an earlier release has written are protected, and their owners get credentials for them.
+func TestDirectoriesFromEarlierReleases(t *testing.T) {
 	onAllTenants(t, func(t *testing.T, c tenants) {
 		w := c.config.Warehouse
 		c.expect(200, "write", "stranger", "/stranger/tables", newTable("own"))
@@ -76,7 +76,7 @@ func TestFoldersOfEarlierReleases(t *testing.T) {
 			for range 2 {
 				c.check(c.catalog.RecordFolders(t.Context()))
 				if got := c.expect(200, "write", "owner", "/owner/tables/t", "").prefixes(w); got != "/data /first /second" {
-					t.Errorf("without %s: credentials for %s", forgotten, got)
+					t.Errorf("without %s: credentials cover %s, want /data /first /second", forgotten, got)
 				}
 			}
 			for _, dir := range []string{"/first/data", "/second/data", "/data", "/view/new", "/owner/new"} {
@@ -98,7 +98,7 @@ func TestFoldersOfEarlierReleases(t *testing.T) {
 }
 
 // If the storage refuses access to a metadata file, the server starts, and reads the file later.
-func TestFoldersOfDeniedFile(t *testing.T) {
+func TestDeniedMetadataFileIsReadLater(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
 	c.expect(200, "write", "owner", "/owner/tables", newTable("t", withProperty("write.data.path", c.config.Warehouse+"/data")))
@@ -106,7 +106,7 @@ func TestFoldersOfDeniedFile(t *testing.T) {
 	c, log := c.withLog()
 	c.bucket.fail(os.ErrPermission)
 	c.check(c.catalog.RecordFolders(t.Context()))
-	c.runUntil(func() bool { return strings.Contains(log.String(), "the server will try again") })
+	c.runUntil(func() bool { return strings.Contains(log.String(), "the server will retry") })
 	c.bucket.fail(nil)
 	c.runUntil(func() bool { return c.countClaims("purpose = 'data' AND state = 'current'") == 1 })
 }
@@ -135,7 +135,7 @@ func (c tenants) finishPurges() {
 }
 
 // The claims of staged and dropped tables end when their files are gone.
-func TestClaimsEnd(t *testing.T) {
+func TestClaimsEndWhenFilesAreGone(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
 	w := c.config.Warehouse
@@ -159,7 +159,7 @@ func TestClaimsEnd(t *testing.T) {
 	c = c.after(25 * time.Hour)
 	c.runUntil(func() bool { return c.countClaims("review_at > 0") == 0 })
 	if n := c.countClaims("state <> 'current'"); n != 2 {
-		t.Errorf("%d claims remain, not those on failed and daily", n)
+		t.Errorf("%d claims remain, want 2 (failed and daily)", n)
 	}
 	c.expectRejected("stranger", w+"/failed")
 	c.expectRejected("stranger", w+"/daily")
@@ -167,8 +167,8 @@ func TestClaimsEnd(t *testing.T) {
 	c.expect(200, "write", "owner", "/owner/tables", newTable("failed", inDir(w+"/failed"), stageCreate))
 }
 
-// A move is refused if credentials could not cover the table afterwards. An administrator can release an earlier folder.
-func TestTooManyFolders(t *testing.T) {
+// A move is refused if credentials could not cover the table afterwards. An administrator can release an earlier directory.
+func TestTooManyDirectories(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
 	w, table := c.config.Warehouse, "/owner/tables/t"
@@ -183,7 +183,7 @@ func TestTooManyFolders(t *testing.T) {
 	c.expect(200, "", "owner", table, setLocation(w+"/1"))
 	for argument, want := range map[string]string{w + "/1": "owner.t still uses", w + "/9": "no claim", "x": "no claim"} {
 		if _, err := c.catalog.ReleaseClaim(t.Context(), argument); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: %v", argument, err)
+			t.Errorf("ReleaseClaim(%q) = %v, want an error containing %q", argument, err, want)
 		}
 	}
 	_, id, _ := strings.Cut(c.expect(403, "", "stranger", "/stranger/tables", newTable("t", inDir(w+"/2"))).message(), "(claim ")
@@ -194,12 +194,12 @@ func TestTooManyFolders(t *testing.T) {
 	c.expect(200, "", "owner", table, setProperty("a", "b"))
 	c.expect(200, "", "owner", table, setLocation(w+"/5"))
 	if got := c.expect(200, "write", "owner", table, "").prefixes(w); got != "/1 /3 /4 /5" {
-		t.Errorf("credentials for %s", got)
+		t.Errorf("credentials cover %s, want /1 /3 /4 /5", got)
 	}
 }
 
-// A purge deletes no files in the folders of another table, also without credentials, and after that table was dropped.
-func TestPurgeInFoldersOfOthers(t *testing.T) {
+// A purge deletes no files in the directories of another table, also without credentials, and after that table was dropped.
+func TestPurgeSkipsOtherTablesDirectories(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite").withoutCredentials()
 	w := c.config.Warehouse
@@ -224,7 +224,7 @@ func TestPurgeInFoldersOfOthers(t *testing.T) {
 		}
 		for _, dir := range []string{"/first", "/second", "/data", "/data/day=1"} {
 			if !purge("reader", w+dir) {
-				t.Errorf("a file in %s was deleted; dropped: %v", dir, isDropped)
+				t.Errorf("the purge deleted another table's file in %s (dropped: %v)", dir, isDropped)
 			}
 		}
 	}
@@ -233,12 +233,12 @@ func TestPurgeInFoldersOfOthers(t *testing.T) {
 	c.expect(200, "", "owner", "/owner/tables", newTable("purged", inDir(w+"/again")))
 	c.drop("owner", "/owner/tables/purged")
 	if purge("owner", "") || purge("owner", w+"/again") {
-		t.Error("the owner cannot purge its table")
+		t.Error("the owner's purge left its files behind")
 	}
 }
 
 // No spelling and no later setting gives a table files that nobody has checked.
-func TestFoldersThatWereNotChecked(t *testing.T) {
+func TestUncheckedDirectoriesCannotBeClaimed(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
 	w := c.config.Warehouse
@@ -254,8 +254,8 @@ func TestFoldersThatWereNotChecked(t *testing.T) {
 	c.expect(403, "", "stranger", "/stranger/properties", `{"updates":{`+inDir(w+"/external")+`}}`)
 }
 
-// The metadata file of an attempt that has not committed does not keep its retry out of the folder.
-func TestFileOfFailedAttempt(t *testing.T) {
+// The metadata file of an attempt that has not committed does not keep its retry out of the directory.
+func TestFailedAttemptDoesNotBlockRetry(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
 	dir, table := c.config.Warehouse+"/new", "/owner/tables/t"
@@ -270,12 +270,12 @@ func TestFileOfFailedAttempt(t *testing.T) {
 	c.bucket.onCall.Store(&concurrentRequest)
 	c.expect(200, "", "owner", table, setLocation(dir)) // nothing deletes the file of its first run
 	if c.bucket.onCall.Load() != nil {
-		t.Error("the rival has not committed")
+		t.Error("the concurrent writer did not commit")
 	}
 }
 
 // After an upgrade, the log of a copied table does not take the credentials from the original.
-func TestCopyOfEarlierRelease(t *testing.T) {
+func TestTableCopiedUnderEarlierRelease(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
 	before := c.withoutCredentials()
@@ -300,7 +300,8 @@ func TestCredentialsPath(t *testing.T) {
 			loaded := send(handler, "", "GET", namespace, "")
 			send(handler, "", "POST", namespace+"/tables", newTable("t/+"))
 			if r := send(handler, "", "GET", path, ""); r.status != 200 || strings.Contains(path, "%1F") || toJSON(loaded.body["namespace"]) != toJSON(levels) {
-				t.Errorf("%q with %s: %s: %d %s", levels, separator, path, r.status, r.text)
+				t.Errorf("namespace %q with separator %s: GET %s returned %d %s, want 200 and the same namespace",
+					levels, separator, path, r.status, r.text)
 			}
 		}
 	}

@@ -130,7 +130,7 @@ func (c tenants) put(file string) { c.check(c.bucket.WriteFile(file, []byte("row
 func (c tenants) drop(who, table string) {
 	c.t.Helper()
 	if r := send(c.handler, who, "DELETE", "/v1/namespaces"+table, ""); r.status != 204 {
-		c.t.Fatalf("drop %s: %d %s", table, r.status, r.text)
+		c.t.Fatalf("drop %s returned %d %s, want 204", table, r.status, r.text)
 	}
 }
 
@@ -141,7 +141,7 @@ func (c tenants) rename(status int, who, from, to string) {
 		return `{"namespace":["` + strings.Replace(table, ".", `"],"name":"`, 1) + `"}`
 	}
 	if r := send(c.handler, who, "POST", "/v1/tables/rename", `{"source":`+name(from)+`,"destination":`+name(to)+`}`); r.status != status {
-		c.t.Fatalf("rename %s to %s: %d %s", from, to, r.status, r.text)
+		c.t.Fatalf("rename %s to %s returned %d %s, want %d", from, to, r.status, r.text, status)
 	}
 }
 
@@ -180,8 +180,8 @@ func (c tenants) expectRejected(who, dir string) {
 	}
 }
 
-// No request lets a principal choose a folder that overlaps with a table that it may not write, or with future tables.
-func TestOverlappingLocationsAreRefused(t *testing.T) {
+// No request lets a principal choose a directory that overlaps with a table that it may not write, or with future tables.
+func TestOverlappingLocationsAreRejected(t *testing.T) {
 	onAllTenants(t, func(_ *testing.T, c tenants) {
 		w := c.config.Warehouse
 		for _, location := range []string{w, strings.TrimSuffix(w, "/w")} { // still without tables
@@ -213,7 +213,7 @@ func TestOverlappingLocationsAreRefused(t *testing.T) {
 		c.expect(200, "", "stranger", "/stranger/properties", `{"updates":{`+inDir(home)+`}}`)
 		c.expect(403, "", "stranger", "/stranger/tables", newTable("t", inDir(home+"/data")))
 		c.expect(403, "", "stranger", "/stranger/tables", newTable("t"))
-		// These are other folders, although a collation may find them equal.
+		// These are other directories, although a collation may find them equal.
 		for i, dir := range []string{w + "/u/t", w + "/Ü/t", w + "/u\u0308/t", home + " ", home + "0", home + ".", long + "u", w + "/foreign/b"} {
 			c.expect(200, "write", "stranger", "/stranger/tables", newTable(strings.Repeat("t", i+1), inDir(dir)))
 		}
@@ -223,8 +223,8 @@ func TestOverlappingLocationsAreRefused(t *testing.T) {
 	})
 }
 
-// Credentials for the folder of a future namespace do not cover its tables, and an existing namespace keeps others out.
-func TestFoldersOfNamespaces(t *testing.T) {
+// Credentials for the directory of a future namespace do not cover its tables, and an existing namespace keeps others out.
+func TestNamespaceDirectories(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
 	w := c.config.Warehouse
@@ -237,7 +237,7 @@ func TestFoldersOfNamespaces(t *testing.T) {
 		location := c.expect(200, "", who, "/"+want[0], "").body["properties"].(map[string]any)["location"]
 		table := c.expect(200, "write", who, "/"+want[0]+"/tables", newTable("t")).metadata()["location"].(string)
 		if location != want[1] || !strings.HasPrefix(table, want[1]+"/t-") {
-			t.Errorf("%s: the location is %s, with the table %s", who, location, table)
+			t.Errorf("%s: namespace location = %s and table location = %s, want %s and a directory inside it", who, location, table, want[1])
 		}
 		// These are Trino's requests.
 		staged := c.expect(200, "write", who, "/"+want[0]+"/tables", newTable("s", inDir(want[1]+"/s-1"), stageCreate))
@@ -253,7 +253,7 @@ func TestFoldersOfNamespaces(t *testing.T) {
 }
 
 // If tables overlap, credentials allow only what the principal may do with all of them.
-func TestCredentialsOfOverlappingTables(t *testing.T) {
+func TestCredentialsForOverlappingTables(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
 	before := c.withoutCredentials()
@@ -267,21 +267,21 @@ func TestCredentialsOfOverlappingTables(t *testing.T) {
 			before.expect(200, "", "admin", "/owner/tables", other)
 			c.expect(200, access, who, table, "")
 			c.expect(map[string]int{"read": 200, "": 403}[access], access, who, table+"/credentials", "")
-			// The files of the other table stay in the shared folder.
+			// The files of the other table stay in the shared directory.
 			before.expect(200, "", "admin", "/owner/tables/"+name+who, setLocation(root+"/away/"+name))
 			c.expect(200, access, who, table, "")
 			c.drop("admin", "/owner/tables/"+name+who)
 			c.expect(200, access, who, table, "")
 			c.expect(200, "", who, table, setLocation(root+"/moved/"+name))
 			if got := c.expect(200, "write", who, table, "").prefixes(root); got != "/moved/"+name {
-				t.Errorf("%s of %s: credentials for %s", name, who, got)
+				t.Errorf("table %s as %s: credentials cover %s, want /moved/%s", name, who, got, name)
 			}
 		}
 	}
 }
 
-// Tables of one namespace can share a folder, but then cannot leave the namespace.
-func TestSharedFolderInNamespace(t *testing.T) {
+// Tables of one namespace can share a directory, but then cannot leave the namespace.
+func TestSharedDirectoryInNamespace(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
 	shared := c.config.Warehouse + "/shared"
@@ -303,12 +303,12 @@ func TestSharedFolderInNamespace(t *testing.T) {
 	r := send(c.handler, "admin", "POST", "/v1/transactions/commit", `{"table-changes":[`+
 		`{"identifier":{"namespace":["owner"],"name":"c"},`+move+`,{"identifier":{"namespace":["stranger"],"name":"c"},`+move+`]}`)
 	if r.status != 403 {
-		t.Errorf("one transaction moves two tables to one folder: %d %s", r.status, r.text)
+		t.Errorf("moving two tables to one directory in a transaction returned %d %s, want 403", r.status, r.text)
 	}
 }
 
 // A replay has the access of today, not that of the first response.
-func TestCredentialsOfOldRequests(t *testing.T) {
+func TestReplayedCredentialsUseCurrentAccess(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
 	key, body := newKey(), newTable("t", `"stage-create":true`)
@@ -325,7 +325,7 @@ func TestCredentialsOfOldRequests(t *testing.T) {
 }
 
 // The location in a metadata file that was changed in the object store gives no access.
-func TestCredentialsOfChangedFile(t *testing.T) {
+func TestAlteredMetadataFileGrantsNoAccess(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
 	home := c.expect(200, "write", "owner", "/owner/tables", newTable("t")).metadata()["location"].(string)
@@ -371,11 +371,11 @@ func TestEarlierLocationsAreProtected(t *testing.T) {
 		given := c.expect(200, "write", "admin", "/stranger/register", registration("t", second.metadataLocation()))
 		for _, r := range []response{registered, again, given, c.expect(200, "write", "stranger", "/stranger/tables/t", "")} {
 			if got := r.prefixes(w); got != "/second /third /ü/first" {
-				t.Errorf("credentials for %s", got)
+				t.Errorf("credentials cover %s, want /second /third /ü/first", got)
 			}
 		}
 		if got := c.expect(200, "write", "stranger", "/stranger/tables/t/credentials", "").prefixes(w); got != "/" {
-			t.Errorf("Java needs a single credential for all folders, not %s", got)
+			t.Errorf("credentials cover %s, want /, because Java needs a single credential for all directories", got)
 		}
 	})
 }

@@ -38,7 +38,7 @@ func (c tenants) expectRoundTrips(limit int, do func()) {
 	start := time.Now()
 	do()
 	if count := int(time.Since(start) / roundTrip); count > limit {
-		c.t.Errorf("%d round trips have followed one another; want at most %d", count, limit)
+		c.t.Errorf("took %d sequential round trips, want at most %d", count, limit)
 	}
 }
 
@@ -74,18 +74,18 @@ func (c tenants) startDeletions() (stop func()) {
 	}
 }
 
-func TestDistantPurge(t *testing.T) {
+func TestRemotePurge(t *testing.T) {
 	onFakeClock(t, func(t *testing.T, c tenants) {
 		dir, _, files := c.withAppends(testtable.Appends{Count: 200})
 		c.drop("owner", "/owner/tables/t?purgeRequested=true")
 		c.expectRoundTrips(30, func() { c.expectWithoutCredentials(200, "/owner/tables", newTable("t", inDir(dir))) })
 		if count := c.countExisting(files...); count > 0 {
-			t.Errorf("%d files remain", count)
+			t.Errorf("%d files remain, want 0", count)
 		}
 	})
 }
 
-func TestDistantPurgesOfManyTables(t *testing.T) {
+func TestRemotePurgeOfManyTables(t *testing.T) {
 	onFakeClock(t, func(_ *testing.T, c tenants) {
 		for i := range 20 {
 			c.purge(fmt.Sprint(c.config.Warehouse, "/t", i))
@@ -94,19 +94,19 @@ func TestDistantPurgesOfManyTables(t *testing.T) {
 	})
 }
 
-func TestDistantIncrementalPlan(t *testing.T) {
+func TestRemoteIncrementalPlan(t *testing.T) {
 	onFakeClock(t, func(t *testing.T, c tenants) {
 		c.withAppends(testtable.Appends{Count: 201})
 		c.expectRoundTrips(12, func() {
 			r := c.expectWithoutCredentials(200, "/owner/tables/t/plan", `{"start-snapshot-id":1,"end-snapshot-id":201}`)
 			if count := strings.Count(r.text, ".parquet"); count != 200 {
-				t.Errorf("the plan has %d files", count)
+				t.Errorf("the plan has %d files, want 200", count)
 			}
 		})
 	})
 }
 
-func TestDistantSearchForImportedFile(t *testing.T) {
+func TestRemoteSearchForImportedFile(t *testing.T) {
 	onFakeClock(t, func(_ *testing.T, c tenants) {
 		c.withAppends(testtable.Appends{Count: 500, FirstFile: c.config.Warehouse + "/hive/1.parquet"})
 		c.expectRoundTrips(12, func() { c.expect(200, "", "owner", "/owner/tables/t", "") })
@@ -119,7 +119,7 @@ func TestDistantSearchForImportedFile(t *testing.T) {
 	})
 }
 
-func TestDistantReleaseOfFolder(t *testing.T) {
+func TestRemoteClaimRelease(t *testing.T) {
 	onFakeClock(t, func(_ *testing.T, c tenants) {
 		c.withAppends(testtable.Appends{Count: 100})
 		for _, name := range []string{"/first", "/second"} {
@@ -132,7 +132,7 @@ func TestDistantReleaseOfFolder(t *testing.T) {
 	})
 }
 
-func TestDistantFoldersOfDroppedTables(t *testing.T) {
+func TestRemoteDroppedTableDirectories(t *testing.T) {
 	onFakeClock(t, func(_ *testing.T, c tenants) {
 		dir := c.config.Warehouse + "/many"
 		for i := range 30 {
@@ -146,7 +146,7 @@ func TestDistantFoldersOfDroppedTables(t *testing.T) {
 const keepsOneVersion = `"properties":{"write.metadata.delete-after-commit.enabled":"true","write.metadata.previous-versions-max":"1"}`
 
 // Old metadata files wait neither for each other, nor for a purge.
-func TestDistantOldMetadataFiles(t *testing.T) {
+func TestRemoteOldMetadataFiles(t *testing.T) {
 	onFakeClock(t, func(t *testing.T, c tenants) {
 		c.purge(c.config.Warehouse + "/purged")
 		c.expectWithoutCredentials(200, "/owner/tables", newTable("t", keepsOneVersion))
@@ -159,7 +159,7 @@ func TestDistantOldMetadataFiles(t *testing.T) {
 		defer stop()
 		<-time.After(2*roundTrip + roundTrip/2)
 		if count := c.countExisting(files...); count != 2 {
-			t.Errorf("%d files remain after two round trips", count)
+			t.Errorf("%d files remain after two round trips, want 2", count)
 		}
 		<-time.After(time.Second) // the purge ends
 	})
@@ -175,7 +175,7 @@ func TestCreationAfterCrashDuringPurge(t *testing.T) {
 			c.check(err)
 			c.expectWithoutCredentials(200, "/owner/tables", newTable(name, inDir(dir)))
 			if c.exists(file) {
-				t.Errorf("%s: the purge has not ended", name)
+				t.Errorf("%s: create returned before the purge finished", name)
 			}
 		}
 	})
@@ -193,7 +193,7 @@ func TestSlowPurgeKeepsItsLease(t *testing.T) {
 		var attempts int
 		c.check(c.config.DB.NewRaw("SELECT attempts FROM iceberg_deletions").Scan(t.Context(), &attempts))
 		if attempts != 1 {
-			t.Errorf("the purge has had %d attempts", attempts)
+			t.Errorf("the purge took %d attempts, want 1", attempts)
 		}
 		<-time.After(time.Minute) // the purge ends
 	})

@@ -38,20 +38,20 @@ func (c tenants) includeImportedDir() {
 }
 
 // Credentials that cover only a part of a table must not replace the client's own keys.
-func TestFilesOutsideOfFolders(t *testing.T) {
+func TestFilesOutsideTableDirectories(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
 	importFile(t, c)
 	if r := c.expect(200, "", "admin", "/ns/tables/t", ""); r.body["config"] != nil {
-		t.Error(r.text)
+		t.Errorf("load returned %s, want no config", r.text)
 	}
 	if r := c.expect(200, "write", "admin", "/ns/tables/t", "", "X-Client-Version", "Apache Iceberg 1.11.0"); r.body["config"] != nil {
-		t.Error(r.text)
+		t.Errorf("load by Java returned %s, want no config", r.text)
 	}
 	c.expect(200, "write", "admin", "/ns/tables/t/credentials", "")
 	c.includeImportedDir()
 	if r := c.expect(200, "write", "admin", "/ns/tables/t", ""); r.body["config"] == nil {
-		t.Error(r.text)
+		t.Errorf("load returned %s, want a config", r.text)
 	}
 	c.expect(200, "", "admin", "/ns/tables", newTable("far", withProperty("write.data.path", "test://elsewhere/data")))
 }
@@ -118,8 +118,8 @@ func (c tenants) restoreBucket() {
 	c.bucket.fail(nil)
 }
 
-// A folder is released only with the proof that no snapshot has files in it.
-func TestReleaseOfFolderWithData(t *testing.T) {
+// A directory is released only with the proof that no snapshot has files in it.
+func TestReleaseClaimOnDirectoryWithData(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
 	dir, imported := c.config.Warehouse+"/hive", importFile(t, c)

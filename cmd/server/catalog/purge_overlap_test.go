@@ -11,7 +11,7 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/internal/testtable"
 )
 
-// A purge has failed for so long that its folder is open. Now it deletes files, but its lease does not show that to this node.
+// A purge has failed for so long that its directory is open. Now it deletes files, but its lease does not show that to this node.
 func TestRegistrationDuringLatePurge(t *testing.T) {
 	t.Parallel()
 	for name, lease := range map[string]time.Duration{"release 0.6": 10 * time.Minute, "clock ahead": time.Minute, "expired": -time.Second} {
@@ -34,7 +34,7 @@ func TestRegistrationDuringLatePurge(t *testing.T) {
 				r := send(c.handler, "owner", "POST", "/v1/namespaces/owner/register", registration("again", metadata))
 				<-time.After(time.Second)
 				if r.status != 404 {
-					t.Errorf("got %d, and %d of %d files remain", r.status, c.countExisting(files...), len(files))
+					t.Errorf("register returned %d with %d of %d files remaining, want 404", r.status, c.countExisting(files...), len(files))
 				}
 			})
 		})
@@ -58,7 +58,7 @@ func TestOvertakenPurgeStops(t *testing.T) {
 		defer stop()
 		<-time.After(roundTrip)
 		if !isDeleting.Load() {
-			t.Error("the purge has not begun")
+			t.Error("the purge did not start")
 		}
 		c.bucket.onRemove.Store(nil)
 		c.after(time.Minute).finishPurges()

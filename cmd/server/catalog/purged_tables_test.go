@@ -86,7 +86,7 @@ func (p purgedTable) expectRejections(after time.Duration) {
 	} {
 		for _, body := range []string{registration("again", file), registration(live, file, `"overwrite":true`)} {
 			if r := node.expect(404, "", "admin", "/owner/register", body); !strings.Contains(r.text, "has run a purge") {
-				p.t.Errorf("%s: %s", body, r.text)
+				p.t.Errorf("register %s returned %s, want a message about the purge", body, r.text)
 			}
 		}
 	}
@@ -106,14 +106,14 @@ func (p purgedTable) followManual(table string) {
 	p.execute(values.Replace(string(statement)))
 }
 
-func TestRegistrationBetweenAttemptsOfPurge(t *testing.T) {
+func TestRegistrationBetweenPurgeAttempts(t *testing.T) {
 	onAllTenants(t, func(_ *testing.T, c tenants) {
 		p := c.dropWithBackup(3)
 		p.failAttempt(0)
 		p.expectRejections(0)
 
 		p.execute("UPDATE iceberg_deletions SET attempts = 9")
-		p.failAttempt(time.Hour) // it opens the folder
+		p.failAttempt(time.Hour) // it opens the directory
 		p.expectRejections(time.Hour)
 
 		p.forget("iceberg_purges") // as if nodes of release 0.7 had run all attempts
@@ -131,7 +131,7 @@ func TestRegistrationAfterCrashInPurge(t *testing.T) {
 	p.start().expect(404, "", "admin", "/owner/register", registration("again", p.copyWith("location", p.dir+"-moved")))
 }
 
-// A new table in the opened folder ends the purge, which leaves the manifests and the metadata files.
+// A new table in the opened directory ends the purge, which leaves the manifests and the metadata files.
 func TestRegistrationAfterIncompletePurge(t *testing.T) {
 	t.Parallel()
 	p := newTenants(t, "sqlite").dropWithBackup(3)
@@ -163,7 +163,7 @@ func TestRegistrationOfRestoredTable(t *testing.T) {
 }
 
 // The registration starts no further attempt, and ends the purge for good.
-func TestRestoreBetweenAttemptsOfPurge(t *testing.T) {
+func TestRestoreBetweenPurgeAttempts(t *testing.T) {
 	onAllTenants(t, func(_ *testing.T, c tenants) {
 		p := c.dropWithBackup(3)
 		p.failAttempt(0)
@@ -176,7 +176,7 @@ func TestRestoreBetweenAttemptsOfPurge(t *testing.T) {
 	})
 }
 
-func TestManualForPurgedTable(t *testing.T) {
+func TestDocumentedRestoreOfPurgedTable(t *testing.T) {
 	onAllTenants(t, func(_ *testing.T, c tenants) {
 		p := c.dropWithBackup(3)
 		p.failAttempt(0)
@@ -194,7 +194,7 @@ func TestManualForPurgedTable(t *testing.T) {
 	})
 }
 
-func TestCheckOfRestoredTableInDistantStorage(t *testing.T) {
+func TestRestoredTableCheckOnRemoteStorage(t *testing.T) {
 	onFakeClock(t, func(_ *testing.T, c tenants) {
 		p := c.dropWithBackup(200)
 		p.finishPurges()

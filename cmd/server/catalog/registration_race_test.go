@@ -39,7 +39,8 @@ func TestRegistrationDuringPurge(t *testing.T) {
 						count := c.countExisting(files...)
 						isWhole := r.status == 200 && count == len(files)
 						if !isWhole && r.status != 404 {
-							t.Errorf("%s: got %d, and %d of %d files remain", name, r.status, count, len(files))
+							t.Errorf("%s: register returned %d with %d of %d files remaining, want 404 unless all remain",
+								name, r.status, count, len(files))
 						}
 					})
 				}
@@ -81,12 +82,12 @@ func TestRegistrationBeforePurge(t *testing.T) {
 		c.expectWithoutCredentials(200, "/owner/register", registration("again", metadata))
 		c.finishPurges()
 		if count := c.countExisting(files...); count != len(files) {
-			t.Errorf("%d of %d files remain", count, len(files))
+			t.Errorf("%d of %d files remain, want all", count, len(files))
 		}
 	})
 }
 
-func TestRegistrationDuringDeletionOfOldFile(t *testing.T) {
+func TestRegistrationDuringOldFileDeletion(t *testing.T) {
 	onFakeClock(t, func(_ *testing.T, c tenants) {
 		old := c.expectWithoutCredentials(200, "/owner/tables", newTable("t", keepsOneVersion)).metadataLocation()
 		for _, value := range strings.Fields("a b") {

@@ -12,7 +12,7 @@ import (
 )
 
 // Once the table and its metadata file are gone, a replay shows exactly what the record contains.
-func TestColumnNameMakesNoSecret(t *testing.T) {
+func TestColumnNameIsNotTreatedAsSecret(t *testing.T) {
 	const bloomFilter = "write.parquet.bloom-filter-enabled.column.session_id"
 	for name, start := range binaries() {
 		t.Run(name, func(t *testing.T) {
@@ -41,7 +41,7 @@ func TestColumnNameMakesNoSecret(t *testing.T) {
 
 				status, replay := testkit.Call(t, "POST", d.url+salesTables, body, withToken(jobToken, key)...)
 				if strings.Contains(replay, property) != test.isStored {
-					t.Errorf("%s: the retry gets %d %s", table, status, replay)
+					t.Errorf("%s: retry returned %d %s, want the property included = %v", table, status, replay, test.isStored)
 				}
 			}
 		})

@@ -12,9 +12,9 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// TestUpgradeOfInit commits to one table with the server that 865bd0a's "gen init" wrote, then with that server after the
+// TestStarterDataSurvivesUpgrades commits to one table with the server that 865bd0a's "gen init" wrote, then with that server after the
 // steps "Keep your code" of the upgrade page of 0.4, and then with a new server.
-func TestUpgradeOfInit(t *testing.T) {
+func TestStarterDataSurvivesUpgrades(t *testing.T) {
 	t.Parallel()
 	baseline, data, commits := releaseOf(t, "865bd0a"), t.TempDir(), 0
 	use := func(name, source string) {
@@ -34,7 +34,7 @@ func TestUpgradeOfInit(t *testing.T) {
 				{"action":"add-snapshot","snapshot":{"snapshot-id":%[1]d,"sequence-number":%[1]d,"timestamp-ms":1,"manifest-list":"%[1]d.avro",
 				"summary":{"operation":"append"}}},{"action":"set-snapshot-ref","ref-name":"main","type":"branch","snapshot-id":%[1]d}]}`, commits))
 			if strings.Count(got, ".avro") != commits || strings.Count(got, "bucket[") != commits {
-				t.Errorf("after %d commits: %s", commits, got)
+				t.Errorf("want %d snapshots and bucket partition fields, one per commit, in %s", commits, got)
 			}
 		})
 	}

@@ -13,11 +13,11 @@ type panicking struct{ iceio.IO }
 
 func (panicking) Open(string) (iceio.File, error) { panic("broken authorizer") }
 
-func TestPanicOfDownloadIsAnError(t *testing.T) {
+func TestDownloadPanicBecomesError(t *testing.T) {
 	files := readahead.New(panicking{}, []string{"a", "b"})
 	defer files.Close()
 	_, err := files.Open("a")
 	if err == nil || !strings.Contains(err.Error(), "broken authorizer") {
-		t.Errorf("got %v", err)
+		t.Errorf("got error %v, want one containing the panic value", err)
 	}
 }

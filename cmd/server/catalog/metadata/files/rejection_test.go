@@ -15,7 +15,7 @@ import (
 )
 
 // Each store has its own code for an upload with a checksum that it does not know.
-func TestRefusedChecksumNamesItsCure(t *testing.T) {
+func TestRejectedChecksumSuggestsCompatMode(t *testing.T) {
 	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 	for code, status := range map[string]int{
 		"InvalidArgument": 400, "XAmzContentSHA256Mismatch": 400, "MissingContentLength": 411, "NotImplemented": 501, "SignatureDoesNotMatch": 403,
@@ -37,7 +37,7 @@ func TestRefusedChecksumNamesItsCure(t *testing.T) {
 		}
 		err := write("false")
 		if cause := fmt.Sprint(errors.Unwrap(err)); !fault.Is(err, fault.Denied) || !strings.Contains(cause, "s3.compat-mode") {
-			t.Errorf("%s: got %v with the cause %s", code, err, cause)
+			t.Errorf("%s: got %v with cause %s, want Denied with a hint about s3.compat-mode", code, err, cause)
 		}
 		if err := write("true"); err != nil {
 			t.Errorf("%s with s3.compat-mode: %v", code, err)

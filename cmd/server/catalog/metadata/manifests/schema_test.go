@@ -27,7 +27,7 @@ func record(name string, types ...string) string {
 }
 
 // A null value takes no bytes, so a small block could expand to gigabytes.
-func TestValuesWithoutBytes(t *testing.T) {
+func TestZeroByteValuesAreLimited(t *testing.T) {
 	t.Parallel()
 	const nulls = `{"type":"array","items":"null"}`
 	doubled := record("d0", `"null"`)
@@ -42,14 +42,14 @@ func TestValuesWithoutBytes(t *testing.T) {
 		"primitive values": {withPartition(record("r102", `"null"`, `["null",{"type":"fixed","name":"f","size":1}]`, `"f"`), "\x00a"), ""},
 		"lists of nulls": {
 			withPartition(record("r102", `{"type":"array","items":`+nulls+`}`), "\x80\x40"+strings.Repeat("\x80\x40\x00", 4096)+"\x00"),
-			"not primitive",
+			"non-primitive",
 		},
-		"a map of records":    {withPartition(`{"type":"map","values":`+record("r", `"null"`)+`}`, "\x00"), "not primitive"},
+		"a map of records":    {withPartition(`{"type":"map","values":`+record("r", `"null"`)+`}`, "\x00"), "non-primitive"},
 		"records that double": {withPartition(`"null"},{"name":"other","type":`+doubled, ""), "twice"},
 	} {
 		_, _, err := manifests.Unpack(c.file)
 		if (err == nil) != (c.message == "") || !strings.Contains(fmt.Sprint(err), c.message) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: got error %v, want %q (empty for none)", name, err, c.message)
 		}
 	}
 }
