@@ -265,7 +265,7 @@ func (c *Catalog) pathAccesses(req *runtime.Request, kind string, actions ...Act
 func (c *Catalog) parentFromQuery(req *runtime.Request) (entry.Levels, error) {
 	query, err := url.ParseQuery(req.HTTP().URL.RawQuery)
 	if err != nil || len(query["parent"]) > 1 {
-		return nil, badRequest("The parent query parameter is repeated, or the query string is malformed")
+		return nil, badRequest("Query parameter parent is repeated, or the query string is malformed")
 	}
 	return c.separator.namespaceFromQuery(query.Get("parent"))
 }

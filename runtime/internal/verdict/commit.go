@@ -251,7 +251,7 @@ func rejectsCaller(status int) bool {
 
 const (
 	messageUnchecked    = "The commit was rejected, but the table could not be loaded to check whether it was already applied"
-	messageMayBeApplied = "The commit was rejected, but it may have been applied before"
+	messageMayBeApplied = "The commit was rejected, but it may already have been applied"
 )
 
 // mayBeHidden reports whether expired snapshots may hide the commit, because neither the handler

@@ -61,7 +61,7 @@ def test_renew_expired_token(catalog: RestCatalog, namespace: str) -> None:
 
 def test_a_wrong_secret(connect: Callable[..., RestCatalog]) -> None:
     client_id = secret("ALICE_CREDENTIAL").split(":")[0]
-    with pytest.raises(OAuthError, match="invalid_client: .*secret is wrong"):
+    with pytest.raises(OAuthError, match="invalid_client: .*incorrect client secret"):
         connect(credential=client_id + ":guessed")
 
 

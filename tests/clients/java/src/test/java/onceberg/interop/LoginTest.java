@@ -141,7 +141,7 @@ class LoginTest {
       assertThatThrownBy(() -> Subject.client(proxy.uri(), Map.of("credential", id + ":guessed")))
           .isInstanceOf(NotAuthorizedException.class)
           .hasMessageContaining("invalid_client")
-          .hasMessageContaining("secret is wrong");
+          .hasMessageContaining("incorrect client secret");
       assertThat(proxy.seen(ANY)).hasSize(1);
     }
   }
