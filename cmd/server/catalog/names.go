@@ -71,7 +71,7 @@ func (s separator) namespaceFromPath(segment string) (entry.Levels, error) {
 	for part := range strings.SplitSeq(segment, by) {
 		level, err := url.QueryUnescape(part)
 		if err != nil {
-			return nil, badRequest("The namespace path parameter is not properly URL-encoded: %q", segment)
+			return nil, badRequest("Path parameter namespace has invalid URL encoding: %q", segment)
 		}
 		name = append(name, level)
 	}
