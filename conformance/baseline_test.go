@@ -7,7 +7,7 @@ import (
 	"github.com/onceberg/onceberg/conformance"
 )
 
-func TestBaselineOfForms(t *testing.T) {
+func TestBaselineWithRequestForms(t *testing.T) {
 	t.Parallel()
 	const (
 		line       = "\nfail updateTable/forms "

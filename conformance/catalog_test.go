@@ -13,7 +13,7 @@ import (
 
 // A server that responds with the same JSON to everything fails, and no case panics on it. A server without operations
 // does not pass.
-func TestHeavyCatalogWithoutSubstance(t *testing.T) {
+func TestHeavyStubCatalogDoesNotPass(t *testing.T) {
 	t.Parallel()
 	for body, want := range map[string]int{
 		`{"namespace":1,"identifiers":[null,1],"next-page-token":{},"plan-id":"a/${b","metadata":{"format-version":2,` +

@@ -10,7 +10,7 @@ import (
 	"github.com/onceberg/onceberg/conformance"
 )
 
-func TestPrincipalWithoutRightsLeavesNothing(t *testing.T) {
+func TestUnauthorizedPrincipalLeavesNothingBehind(t *testing.T) {
 	t.Parallel()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/v1/config" {
@@ -28,7 +28,7 @@ func TestPrincipalWithoutRightsLeavesNothing(t *testing.T) {
 	}
 }
 
-func TestMalformedURLGetsAnExample(t *testing.T) {
+func TestMalformedURLErrorShowsExample(t *testing.T) {
 	t.Parallel()
 	for _, url := range []string{"127.0.0.1:8181", "http://user:secret/1@localhost"} {
 		_, err := conformance.RunCatalog(t.Context(), conformance.Target{URL: url}, conformance.Options{})

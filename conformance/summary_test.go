@@ -90,7 +90,7 @@ func TestNewFailuresInText(t *testing.T) {
 }
 
 // Cases that see the responses of races can get a quality finding by chance. In other cases, it means a lost feature.
-func TestBaselineOfQualityFindings(t *testing.T) {
+func TestBaselineWithQualityFindings(t *testing.T) {
 	t.Parallel()
 	for id, want := range map[string]bool{"schema": false, "invariants": false, "load": true} {
 		result := conformance.Result{Operation: "loadTable", Case: id, Level: conformance.Quality, Status: conformance.Fail}
@@ -116,7 +116,7 @@ func TestUncheckedCases(t *testing.T) {
 }
 
 // A baseline notices a further untested part, unless its release has not recorded these parts.
-func TestBaselineOfUntestedParts(t *testing.T) {
+func TestBaselineWithUntestedParts(t *testing.T) {
 	t.Parallel()
 	for parts, want := range map[string]bool{"": false, "untested:tag untested:sort": false, "untested:sort": true, "complete": true} {
 		baseline, err := conformance.ReadBaseline(strings.NewReader("pass server/sequence-snapshots " + parts))
@@ -157,7 +157,7 @@ func TestFindingsAreGroupedBySignature(t *testing.T) {
 
 // Release 0.9 wrote no signatures, so its results are grouped by their errors and symptoms. Each
 // entry begins with its highest level.
-func TestFindingsOfEarlierJSON(t *testing.T) {
+func TestFindingsFromLegacyJSON(t *testing.T) {
 	t.Parallel()
 	const saved = `{"suite":"catalog","results":[
 {"operation":"updateTable","case":"a","level":"should","status":"fail","harm":"refused-request","finding":"one","error_status":500,"error_type":"IOException"},

@@ -19,7 +19,7 @@ const serverText = "a\n::notice::x\r::error::y ##[error]z \x1b[2J \u009b0m \u202
 var activeText = regexp.MustCompile("(?m)^\\s*::(notice|error)::|##\\[|[\r\x1b\u009b\u202e]")
 
 // No format turns the text of a server into a command of a terminal or a CI, or into Markdown.
-func TestServerTextStaysText(t *testing.T) {
+func TestServerTextIsEscaped(t *testing.T) {
 	t.Parallel()
 	exchanges := []conformance.Exchange{{Path: serverText, RetryAfter: serverText, Body: serverText, RequestBody: serverText}}
 	r := exampleReport()

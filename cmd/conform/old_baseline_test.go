@@ -7,7 +7,7 @@ import (
 	"github.com/onceberg/onceberg/conformance"
 )
 
-func TestWarningOfOldRaces(t *testing.T) {
+func TestLegacyRaceWarning(t *testing.T) {
 	t.Parallel()
 	const way = "failure:should,lost-data,409"
 	for details, wantsWarning := range map[string]bool{"should lost-data": true, "should lost-data " + way: false, "": false} {

@@ -47,7 +47,7 @@ func get(url string) string {
 }
 
 // A fault fails the test exactly if no request meets it.
-func TestFaultsMustHappen(t *testing.T) {
+func TestFaultsMustFire(t *testing.T) {
 	server := startEcho(t)
 	type proxies struct {
 		http *testkit.HTTPProxy

@@ -76,7 +76,7 @@ func limitConnections(status int) func(http.Handler) *http.Server {
 }
 
 // The suite's own idle connections can use up a gateway's limit. Its keys are not stuck then.
-func TestConnectionLimitIsNoFinding(t *testing.T) {
+func TestConnectionLimitIsNotAFinding(t *testing.T) {
 	t.Parallel()
 	for _, status := range []int{http.StatusServiceUnavailable, http.StatusTooManyRequests} {
 		onFakeClock(t, http.StatusText(status), func(t *testing.T) {

@@ -16,7 +16,7 @@ import (
 )
 
 // A disconnect seldom hits another request, so the test also checks that it has a connection of its own.
-func TestDisconnectEndsNoOtherRequest(t *testing.T) {
+func TestDisconnectDoesNotAffectOtherRequests(t *testing.T) {
 	t.Parallel()
 	type connection struct{ hasDisconnect, isUsed bool } // its requests run one after the other
 	type connectionKey struct{}

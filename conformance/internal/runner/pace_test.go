@@ -64,7 +64,7 @@ func limited(status int) func(*http.Request) int {
 	}
 }
 
-func TestParallelFollowsServer(t *testing.T) {
+func TestParallelismAdaptsToServer(t *testing.T) {
 	t.Parallel()
 	var worker chan struct{}
 	var keys sync.Map
@@ -151,7 +151,7 @@ func TestPause(t *testing.T) {
 }
 
 // A case that runs alone does not delay the later cases.
-func TestAloneIsPostponed(t *testing.T) {
+func TestExclusiveCaseIsPostponed(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		started := time.Now()

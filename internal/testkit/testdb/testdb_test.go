@@ -146,7 +146,7 @@ func TestProxy(t *testing.T) {
 	}
 }
 
-func TestRemoveOldFolders(t *testing.T) {
+func TestRemoveStaleDirectories(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	old := filepath.Join(os.TempDir(), "onceberg-testdb-2147483646-x") // larger than any process ID
 	used := filepath.Join(os.TempDir(), "onceberg-testdb-1-x")

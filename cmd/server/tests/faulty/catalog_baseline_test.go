@@ -33,7 +33,7 @@ func replayKeys(onRetry behaviour) behaviour {
 }
 
 // The line of a known race excuses that race, also in the form of release 0.6. It excuses no other failure of the case.
-func TestKnownRaceHidesNoSteadyFault(t *testing.T) {
+func TestKnownRaceDoesNotHideDeterministicFailure(t *testing.T) {
 	t.Parallel()
 	catalog := newFullCatalog(t)
 	race := when(isInRace, respond(409))

@@ -193,7 +193,7 @@ func (c *call) newName() []any {
 var shapeCase = regexp.MustCompile(`^(several-|(staged-)?ids-|engine-|.*named-like-)`)
 
 // A server with all faults of shapes passes all other cases. TestCatalogFaults shows that the cases for shapes find each.
-func TestOnlyShapesFindTheirFaults(t *testing.T) {
+func TestShapeFaultsFailNoOtherCase(t *testing.T) {
 	t.Parallel()
 	var behaviours []behaviour
 	for _, fault := range shapeFaults() {

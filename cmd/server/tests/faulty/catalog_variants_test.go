@@ -147,7 +147,7 @@ func lacksSchemaID(c *call) bool {
 }
 
 // A server that states that it lacks an optional operation fails no case of that operation.
-func TestRefusedOperationsAreSkipped(t *testing.T) {
+func TestUnsupportedOperationsAreSkipped(t *testing.T) {
 	t.Parallel()
 	catalog := newFullCatalog(t)
 	for status, b := range map[int]behaviour{

@@ -13,7 +13,7 @@ import (
 )
 
 // A correct server passes behind a gateway that breaks each connection at its third request.
-func TestBrokenConnectionsAreNoFindings(t *testing.T) {
+func TestBrokenConnectionsAreNotFindings(t *testing.T) {
 	t.Parallel()
 	for name, fault := range map[string]faultproxy.Fault{
 		"request": faultproxy.DropRequest, "response": faultproxy.DropResponse, "half a response": faultproxy.TruncateResponse,
@@ -49,7 +49,7 @@ func TestBrokenConnectionsAreNoFindings(t *testing.T) {
 }
 
 // A server that closes the connection for one request, each time, does not pass. But it has lost no data.
-func TestSteadyDisconnectsAreReported(t *testing.T) {
+func TestPersistentDisconnectsAreReported(t *testing.T) {
 	t.Parallel()
 	hasKey := func(r *http.Request) bool { return r.Header.Get("Idempotency-Key") != "" }
 	var keys sync.Map

@@ -35,7 +35,7 @@ func TestPauseEndsWithinLifetime(t *testing.T) {
 }
 
 // An issuer may return the same token again, or revoke the older token. Neither is a fault of keys.
-func TestIssuersWithOneToken(t *testing.T) {
+func TestSingleTokenIssuers(t *testing.T) {
 	t.Parallel()
 	for name, step := range map[string]int{"repeats": 0, "revokes": 1} {
 		t.Run(name, func(t *testing.T) {
@@ -64,7 +64,7 @@ func TestIssuersWithOneToken(t *testing.T) {
 }
 
 // A server that refuses an event has no fault of keys.
-func TestRefusedEvents(t *testing.T) {
+func TestRejectedEvents(t *testing.T) {
 	t.Parallel()
 	refuse := addMiddleware(func(g *guard, w http.ResponseWriter, r *http.Request) {
 		q := readRequest(r)
@@ -83,7 +83,7 @@ func TestRefusedEvents(t *testing.T) {
 }
 
 // The commands of a finding repeat its event, and contain no token.
-func TestFindingsOfEvents(t *testing.T) {
+func TestEventFindings(t *testing.T) {
 	t.Parallel()
 	for id, want := range map[string]struct {
 		command string

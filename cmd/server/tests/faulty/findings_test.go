@@ -58,7 +58,7 @@ func failures(report *conformance.Report) (names []string) {
 }
 
 // A server has a wrong or an empty log, and a baseline. The run still finds each fault that needs a sequence.
-func TestBookkeepingHidesNoFault(t *testing.T) {
+func TestBookkeepingErrorsDoNotHideFaults(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		log  behaviour
@@ -261,7 +261,7 @@ func TestFailedControlIsReported(t *testing.T) {
 }
 
 // A broken invariant keeps its level, and is only a detail if it concerns the bookkeeping.
-func TestHarmOfInvariants(t *testing.T) {
+func TestInvariantViolationHarm(t *testing.T) {
 	t.Parallel()
 	b := firstOf(on("createTable", rewriteResponse(`"table-uuid":"[^"]*"`, `"table-uuid":"00000000-0000-4000-8000-000000000000"`)), wrongLogTimes)
 	options := conformance.Options{Only: []string{"updateTable/set-properties", "updateTable/invariants", "updateTable/invariants-metadata-log"}, Keep: true}
@@ -291,7 +291,7 @@ func TestSilentLeftovers(t *testing.T) {
 }
 
 // A namespace that stays after its drop is no reason for the hint about parents, and the text names only some leftovers.
-func TestIgnoredDropOfNamespaces(t *testing.T) {
+func TestIgnoredNamespaceDrop(t *testing.T) {
 	t.Parallel()
 	server := startCatalog(t, newFullCatalog(t), on("dropNamespace", func(*call) *response { return &response{status: 204} }))
 	report := runCatalog(t, server, conformance.Options{Only: []string{"dropNamespace", "createNamespace", "dropTable"}})

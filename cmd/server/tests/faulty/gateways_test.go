@@ -41,7 +41,7 @@ func TestGatewaysThatDropKeys(t *testing.T) {
 }
 
 // A limit for the size of all requests is no fault of keys.
-func TestGatewayThatRefusesLargeBodies(t *testing.T) {
+func TestGatewayWithBodySizeLimit(t *testing.T) {
 	t.Parallel()
 	gateway := addMiddleware(func(g *guard, w http.ResponseWriter, r *http.Request) {
 		if hasLargeBody(readRequest(r)) {

@@ -33,7 +33,7 @@ func casesOf(ids []string, operations ...string) (only []string) {
 
 // Servers that differ from ours in ways that the spec allows fail no must or should case. None of
 // them marks its replays with a header.
-func TestLegalServers(t *testing.T) {
+func TestConformingServerVariants(t *testing.T) {
 	t.Parallel()
 	commits := casesOf(retryCases, "updateTable")
 	for name, test := range map[string]struct {
@@ -184,7 +184,7 @@ func expectBaselinePasses(t *testing.T, report *conformance.Report, lines string
 }
 
 // Only a response with a load's schema may be replaced by a load.
-func TestReloadOfAnotherSchemaFails(t *testing.T) {
+func TestReplayByLoadWithDifferentSchemaFails(t *testing.T) {
 	t.Parallel()
 	loadsNamespace := addMiddleware(func(g *guard, w http.ResponseWriter, r *http.Request) {
 		if g.hasRecord(r) {

@@ -12,7 +12,7 @@ import (
 )
 
 // The test decides in which runs a race fails. Only a race that begins to fail in each run changes the verdict.
-func TestBaselineOfRace(t *testing.T) {
+func TestBaselineWithRace(t *testing.T) {
 	t.Parallel()
 	const name = "createNamespace/race-create"
 	var pattern atomic.Value // a character for each run, x if it fails
@@ -49,7 +49,7 @@ func TestBaselineOfRace(t *testing.T) {
 }
 
 // The page shows the member that a finding is about, also if a long member comes before it.
-func TestEvidenceInPage(t *testing.T) {
+func TestHTMLReportShowsEvidence(t *testing.T) {
 	t.Parallel()
 	for _, padding := range []int{0, 10000} {
 		server := startCatalog(t, newFullCatalog(t), on("loadTable",
@@ -63,7 +63,7 @@ func TestEvidenceInPage(t *testing.T) {
 }
 
 // A server that refuses its optional features passes the suites for keys and for clusters.
-func TestLawfulRefusals(t *testing.T) {
+func TestPermittedRejections(t *testing.T) {
 	t.Parallel()
 	for _, status := range []int{406, 501} {
 		g := newGuard(withBehaviour(newCatalog(t, t.TempDir()), firstOf(

@@ -204,7 +204,7 @@ func defaultFormat(version string) behaviour {
 }
 
 // No sequence fails on a catalog that follows the spec. TestCorrectCatalogs has the default seed.
-func TestLawfulSequences(t *testing.T) {
+func TestConformingServersPassSequences(t *testing.T) {
 	t.Parallel()
 	for name, b := range map[string]behaviour{
 		"complete": firstOf(), "minimal, format 1": firstOf(defaultFormat("1"), minimalCatalog), "cautious, format 3": firstOf(defaultFormat("3"), cautiousCatalog),
@@ -269,7 +269,7 @@ func TestSequencesCoverFormats(t *testing.T) {
 }
 
 // The report names the files that stay because the server refuses to register their dropped tables.
-func TestFilesOfDroppedTables(t *testing.T) {
+func TestLeftoverFilesAreReported(t *testing.T) {
 	t.Parallel()
 	server := startCatalog(t, newFullCatalog(t), on("registerTable", respond(403)))
 	report := runCatalog(t, server, conformance.Options{Only: []string{"server/sequence-transactions"}})

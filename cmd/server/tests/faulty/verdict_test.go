@@ -27,7 +27,7 @@ func editSnapshots(member string, value any) behaviour {
 }
 
 // Earlier releases wrote less exact symptoms, which still accept the same faults.
-func TestBaselineOfEarlierRelease(t *testing.T) {
+func TestLegacyBaseline(t *testing.T) {
 	t.Parallel()
 	catalog := newFullCatalog(t)
 	baseline, err := conformance.ReadBaseline(strings.NewReader(`
@@ -45,7 +45,7 @@ fail updateTable/invariants should wrong-data snapshots-is-but-the`))
 }
 
 // A known fault in one member of a list's elements does not accept a list that has lost elements.
-func TestEarlierBaselineHidesNoWiderFault(t *testing.T) {
+func TestLegacyBaselineDoesNotHideBroaderFault(t *testing.T) {
 	t.Parallel()
 	baseline, err := conformance.ReadBaseline(strings.NewReader("fail createTable/schema must lost-data /current-schema/fields/*/doc"))
 	if err != nil {
@@ -63,7 +63,7 @@ func TestEarlierBaselineHidesNoWiderFault(t *testing.T) {
 }
 
 // The cases that need a tag are not checked if the server loses tags. They are no further findings.
-func TestBlockedCasesAreNoFindings(t *testing.T) {
+func TestBlockedCasesAreNotFindings(t *testing.T) {
 	t.Parallel()
 	catalog := newFullCatalog(t)
 	options := conformance.Options{Only: strings.Fields("*/remove-snapshot-ref */values-tag */sample-tag */values-assert-ref-snapshot-id"), Keep: true}
@@ -77,7 +77,7 @@ func TestBlockedCasesAreNoFindings(t *testing.T) {
 }
 
 // A baseline accepts its own run, but neither a worse failure nor a lost feature.
-func TestBaselineHidesNothing(t *testing.T) {
+func TestBaselineDoesNotHideRegressions(t *testing.T) {
 	t.Parallel()
 	catalog := newFullCatalog(t)
 	for name, test := range map[string]struct {
@@ -166,7 +166,7 @@ func TestThrottledRetries(t *testing.T) {
 	}
 }
 
-func TestStrictAndOrderOfFindings(t *testing.T) {
+func TestStrictModeAndFindingOrder(t *testing.T) {
 	t.Parallel()
 	server := startCatalog(t, newFullCatalog(t), firstOf(
 		on("getConfig", rewriteResponse(`"endpoints":\[`, `"endpoints":["DELETE /v2/tables",`)), refuseRepeats(), on("createNamespace", insteadOf(409, respond(409)))))

@@ -60,7 +60,7 @@ func TestJUnit(t *testing.T) {
 	}
 }
 
-func TestJUnitOfPytest(t *testing.T) {
+func TestJUnitFromPytest(t *testing.T) {
 	t.Parallel()
 	tests, err := report.JUnit(strings.NewReader(`<?xml version="1.0"?>
 <testsuites name="pytest tests"><testsuite name="pytest">
@@ -82,7 +82,7 @@ func TestJUnitOfPytest(t *testing.T) {
 	}
 }
 
-func TestJUnitRefuses(t *testing.T) {
+func TestJUnitRejectsInvalidReports(t *testing.T) {
 	t.Parallel()
 	if _, err := report.JUnit(strings.NewReader(`<testsuite tests="0"></testsuite>`)); !errors.Is(err, report.ErrNoTests) {
 		t.Errorf("a suite without tests: %v", err)
@@ -128,7 +128,7 @@ func TestGoTest(t *testing.T) {
 	}
 }
 
-func TestGoTestThatDoesNotBuild(t *testing.T) {
+func TestGoTestBuildFailure(t *testing.T) {
 	t.Parallel()
 	_, err := report.GoTest(strings.NewReader("# p\na_test.go:1:1: undefined: x\n" + `{"Action":"fail","Package":"p"}`))
 	if !errors.Is(err, report.ErrNoTests) || !strings.Contains(err.Error(), "undefined: x") {
