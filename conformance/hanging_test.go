@@ -41,7 +41,7 @@ func TestHangingServer(t *testing.T) {
 			t.Fatal(err)
 		}
 		if r := report.Results[0]; !r.FailsRun() || !strings.Contains(r.Finding, "no response within 8s") {
-			t.Errorf("%s: %s", r.Status, r.Finding)
+			t.Errorf("the case is %s, want a failure that names the timeout: %s", r.Status, r.Finding)
 		}
 	})
 }

@@ -33,7 +33,7 @@ func TestMalformedURLErrorShowsExample(t *testing.T) {
 	for _, url := range []string{"127.0.0.1:8181", "http://user:secret/1@localhost"} {
 		_, err := conformance.RunCatalog(t.Context(), conformance.Target{URL: url}, conformance.Options{})
 		if text := fmt.Sprint(err); !strings.Contains(text, "http://localhost:8181") || strings.Contains(text, "secret") {
-			t.Errorf("%s: %v", url, err)
+			t.Errorf("RunCatalog(%s) = %v, want an example URL and no secret", url, err)
 		}
 	}
 }

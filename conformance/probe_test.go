@@ -32,7 +32,7 @@ func TestMissingOperations(t *testing.T) {
 	}
 	for _, r := range report.Results {
 		if r.Status != conformance.Skipped || !strings.Contains(r.Finding, "does not advertise the operation") {
-			t.Errorf("%s/%s: %s: %s", r.Operation, r.Case, r.Status, r.Finding)
+			t.Errorf("%s/%s is %s, want it skipped as not advertised: %s", r.Operation, r.Case, r.Status, r.Finding)
 		}
 	}
 }

@@ -90,7 +90,7 @@ func compareGolden(t *testing.T, name string, got []byte) {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(string(want), string(got)); diff != "" {
-		t.Errorf("%s: %s", name, diff)
+		t.Errorf("output differs from %s (-want +got):\n%s", name, diff)
 	}
 }
 
@@ -268,7 +268,7 @@ func TestBaseline(t *testing.T) {
 	}
 	for _, text := range []string{"createTable/replay", "skipped createTable/replay", "fail createTable/replay must harmless", "fail createTable/unknown"} {
 		if _, err := conformance.ReadBaseline(strings.NewReader("# comment\n" + text)); err == nil || !strings.Contains(err.Error(), "line 2") {
-			t.Errorf("%s: %v", text, err)
+			t.Errorf("ReadBaseline(%q) = %v, want an error for line 2", text, err)
 		}
 	}
 }

@@ -68,7 +68,7 @@ func TestBaselineEncodings(t *testing.T) {
 		"UTF-16":       "\xff\xfe" + strings.Join(strings.Split(text, ""), "\x00") + "\x00",
 	} {
 		if got, err := conformance.ReadBaseline(strings.NewReader(content)); err != nil || !maps.Equal(got, want) {
-			t.Errorf("%s: %v, %v", name, got, err)
+			t.Errorf("ReadBaseline(%s) = %v, %v; want the same entries as for plain UTF-8", name, got, err)
 		}
 	}
 }

@@ -52,11 +52,11 @@ func TestHeavyAction(t *testing.T) {
 			cd %[1]s && { sha256sum %[2]s || shasum -a 256 %[2]s; } >SHA256SUMS`, release, program)
 	}
 	if output, err := run(build); err != nil {
-		t.Fatalf("%v: %s", err, output)
+		t.Fatalf("building conform failed: %v\n%s", err, output)
 	}
 	steps := action.Runs.Steps
 	if output, err := run(steps[0].Run); err != nil {
-		t.Fatalf("%s: %v: %s", steps[0].Name, err, output)
+		t.Fatalf("step %q failed: %v\n%s", steps[0].Name, err, output)
 	}
 	if output, err := run(filepath.Join(temp, "conform") + " --version"); err != nil || !strings.Contains(output, "v1.2.3") {
 		t.Errorf("the version is %q, %v", output, err)
@@ -66,7 +66,7 @@ func TestHeavyAction(t *testing.T) {
 	}
 	output, err := run(steps[1].Run)
 	if err == nil || !strings.Contains(output, "::error title=conform server/lifetime::") {
-		t.Errorf("%s: %v: %s", steps[1].Name, err, output)
+		t.Errorf("step %q returned %v, want an error annotation for server/lifetime:\n%s", steps[1].Name, err, output)
 	}
 	if text, err := os.ReadFile(summary); err != nil || !strings.Contains(string(text), "server/lifetime (must, wrong data)") {
 		t.Errorf("the job summary is %q, %v", text, err)

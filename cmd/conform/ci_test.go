@@ -21,11 +21,11 @@ func TestListAsJSON(t *testing.T) {
 	_, stdout, _ := conform(t, "--list", "--json")
 	var cases []struct{ ID, Sentence, Source string }
 	if err := json.Unmarshal([]byte(stdout), &cases); err != nil || len(cases) != len(conformance.Cases()) {
-		t.Fatalf("%v: %s", err, stdout)
+		t.Fatalf("want a JSON list of all cases, got error %v for %s", err, stdout)
 	}
 	for _, c := range cases {
 		if c.ID == "" || c.Sentence == "" || c.Source == "" {
-			t.Errorf("%+v", c)
+			t.Errorf("case %+v lacks an ID, a sentence or a source", c)
 		}
 	}
 }
@@ -96,7 +96,7 @@ func TestEnvironment(t *testing.T) {
 		t.Errorf("exit code %d: %s %s", exitCode, stdout, stderr)
 	}
 	if text, err := os.ReadFile(filepath.Join(dir, "summary.md")); err != nil || !strings.Contains(string(text), "| Full | pass | 0 of 1 |") {
-		t.Errorf("%v: %s", err, text)
+		t.Errorf("want a passing grade in summary.md, got error %v and %s", err, text)
 	}
 	t.Setenv("CONFORM_TIMEOUT", "soon")
 	if exitCode, _, stderr := conform(t); exitCode != conformance.ExitInconclusive || !strings.Contains(stderr, "CONFORM_TIMEOUT") {

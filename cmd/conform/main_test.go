@@ -45,7 +45,7 @@ func compareGolden(t *testing.T, name, got string) {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(string(want), got); diff != "" {
-		t.Errorf("%s: %s", name, diff)
+		t.Errorf("output differs from %s (-want +got):\n%s", name, diff)
 	}
 	for line := range strings.Lines(got) {
 		if len([]rune(line)) > 101 {
@@ -118,7 +118,7 @@ func TestVerbose(t *testing.T) {
 		_, stdout, _ := conform(t, flag, server)
 		text := strings.Join(strings.Fields(stdout), " ")
 		if strings.Contains(text, "✓ pass") != wantsLegend || !strings.Contains(text, "move it to the top level") || !strings.Contains(text, "needs --all") {
-			t.Errorf("%s: %s", flag, stdout)
+			t.Errorf("conform %s printed the following, want both hints, and the legend only if verbose:\n%s", flag, stdout)
 		}
 	}
 }

@@ -173,7 +173,7 @@ func TestStuckKeyWithShortLifetime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server := &namespaceServer{lifetime: 10 * time.Second, replay: func(reply) reply { return reply{http.StatusTooManyRequests, "{}"} }}
 		if r := runNamespaceCases(t, server, "replay")["replay"]; r.Cause != runner.StuckKey {
-			t.Errorf("%s: %s", r.Status, r.Finding)
+			t.Errorf("replay is %s, want a stuck key: %s", r.Status, r.Finding)
 		}
 	})
 }
@@ -184,7 +184,7 @@ func TestManyKeysWithShortLifetime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server := &namespaceServer{lifetime: 10 * time.Second, latency: 300 * time.Millisecond}
 		if r := runNamespaceCases(t, server, "many-keys")["many-keys"]; r.Status != runner.Skipped || r.Finding != errTooSlow.Error() {
-			t.Errorf("%s: %s", r.Status, r.Finding)
+			t.Errorf("many-keys is %s, want it skipped because the lifetime is too short: %s", r.Status, r.Finding)
 		}
 	})
 }
@@ -242,7 +242,7 @@ func TestEveryCaseExplainsItsCause(t *testing.T) {
 	t.Parallel()
 	for _, d := range definitions {
 		if e := d.cause.Explain(); e.Title == "" || e.Why == "" || e.Advice == "" {
-			t.Errorf("%s: %+v", d.ID, e)
+			t.Errorf("the cause of %s is explained as %+v, want a title, a reason and advice", d.ID, e)
 		}
 	}
 }

@@ -82,7 +82,7 @@ func TestConnectionLimitIsNotAFinding(t *testing.T) {
 		onFakeClock(t, http.StatusText(status), func(t *testing.T) {
 			for name, r := range runBehind(t, limitConnections(status), "createNamespace/replay", "createNamespace/undone") {
 				if r.Status != runner.Pass {
-					t.Errorf("%s: %s: %s", name, r.Status, r.Finding)
+					t.Errorf("%s is %s, want a pass: %s", name, r.Status, r.Finding)
 				}
 			}
 		})
@@ -114,7 +114,7 @@ func TestClockBehindDoesNotRepeatOtherProblems(t *testing.T) {
 				})}
 			}
 			if r := runBehind(t, gateway, "server/clock-behind")["server/clock-behind"]; r.Status != runner.Skipped {
-				t.Errorf("%s: %s", r.Status, r.Finding)
+				t.Errorf("clock-behind is %s, want a skip: %s", r.Status, r.Finding)
 			}
 		})
 	}

@@ -58,7 +58,7 @@ func TestDefinitionsAreComplete(t *testing.T) {
 	ids := map[string]bool{}
 	for _, c := range Descriptions() {
 		if ids[c.ID] || c.Title == "" || c.Sentence == "" || c.Source == "" || c.Level == "" {
-			t.Errorf("%+v", c)
+			t.Errorf("case %+v has a duplicate ID or an empty field", c)
 		}
 		ids[c.ID] = true
 	}

@@ -53,7 +53,7 @@ func TestDifference(t *testing.T) {
 		"network error":       {Response{Status: 204}, Response{Err: fmt.Errorf("reset")}, false},
 	} {
 		if d := Difference(test.first, test.second); (d == "") != test.equivalent {
-			t.Errorf("%s: %q", name, d)
+			t.Errorf("%s: Difference = %q, want it empty exactly for equivalent responses", name, d)
 		}
 	}
 }
@@ -71,7 +71,7 @@ func TestRetryAfter(t *testing.T) {
 		).Draw(rt, "Retry-After")
 		r := Response{Status: http.StatusServiceUnavailable, Header: http.Header{"Retry-After": {after}}}
 		if pause, retry := r.RetryAfter(now); !retry || pause < MinPause || pause > maxPause {
-			rt.Fatalf("%v, %t", pause, retry)
+			rt.Fatalf("RetryAfter = %v, %t; want a retry after a pause within the limits", pause, retry)
 		}
 	})
 	for _, r := range []Response{

@@ -106,7 +106,7 @@ func TestNames(t *testing.T) {
 		write(t, d, func(ctx context.Context, tx *database.Tx) error {
 			for _, name := range names {
 				if created, err := tx.CreateNamespace(ctx, []string{name}, map[string]string{"is": name}); err != nil || !created {
-					return fmt.Errorf("%q: %v, %w", name, created, err)
+					return fmt.Errorf("CreateNamespace(%q) = %v, %w; want true", name, created, err)
 				}
 				if created, err := tx.CreateNamespace(ctx, []string{name}, nil); err != nil || created {
 					return fmt.Errorf("%q again: %v, %w", name, created, err)
@@ -132,7 +132,7 @@ func TestNames(t *testing.T) {
 			for _, name := range names {
 				e := &database.Entry{NamespaceID: n.ID, Name: name, Kind: database.Table, MetadataLocation: "file:/" + name, UUID: name}
 				if inserted, err := tx.Insert(ctx, e); err != nil || !inserted {
-					return fmt.Errorf("%q: %v, %w", name, inserted, err)
+					return fmt.Errorf("Insert(%q) = %v, %w; want true", name, inserted, err)
 				}
 				e.Kind = database.View
 				if inserted, err := tx.Insert(ctx, e); err != nil || inserted {
@@ -140,12 +140,12 @@ func TestNames(t *testing.T) {
 				}
 				found, err := tx.Entry(ctx, []string{"a"}, name, database.Exclusive)
 				if err != nil || found == nil || found.Name != name || found.MetadataLocation != "file:/"+name {
-					return fmt.Errorf("%q: %+v, %w", name, found, err)
+					return fmt.Errorf("Entry(%q) = %+v, %w; want the inserted entry", name, found, err)
 				}
 			}
 			got, err := tx.EntryNames(ctx, n, database.Table, "", 0)
 			if err != nil || !cmp.Equal(got, names) {
-				return fmt.Errorf("%q, %w", got, err)
+				return fmt.Errorf("EntryNames = %q, %w; want the inserted names", got, err)
 			}
 			return nil
 		})

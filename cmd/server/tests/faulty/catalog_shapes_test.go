@@ -212,7 +212,7 @@ func TestShapeFaultsFailNoOtherCase(t *testing.T) {
 	report := runCatalog(t, startCatalog(t, newFullCatalog(t), firstOf(behaviours...)), conformance.Options{Only: others, Keep: true})
 	for _, r := range report.Results {
 		if r.FailsRun() || r.Status == conformance.Inconclusive {
-			t.Errorf("%s/%s: %s: %s", r.Operation, r.Case, r.Status, r.Finding)
+			t.Errorf("%s/%s is %s, want no problem: %s", r.Operation, r.Case, r.Status, r.Finding)
 		}
 	}
 }

@@ -83,7 +83,7 @@ func TestCatalogFaults(t *testing.T) {
 				expectMark(t, r)
 				// A case that has failed like another case for the same member is skipped afterwards.
 				if t.Logf("%s/%s: %s", r.Operation, r.Case, r.Level); r.Status != conformance.Fail && !strings.HasPrefix(r.Finding, "failed in the same way as ") {
-					t.Errorf("%s/%s: %s: %s", r.Operation, r.Case, r.Status, r.Finding)
+					t.Errorf("%s/%s is %s, want a failure: %s", r.Operation, r.Case, r.Status, r.Finding)
 				}
 			}
 			expectShortReport(t, report, cmp.Or(catalogProblems[fault.name], 1))
@@ -137,7 +137,7 @@ func TestCorrectCatalogs(t *testing.T) {
 			report := runCatalog(t, startCatalog(t, catalog, test.behaviour), conformance.Options{})
 			for _, r := range report.Results {
 				if r.FailsRun() || r.Status == conformance.Inconclusive {
-					t.Errorf("%s/%s: %s: %s", r.Operation, r.Case, r.Status, r.Finding)
+					t.Errorf("%s/%s is %s, want no problem: %s", r.Operation, r.Case, r.Status, r.Finding)
 				}
 			}
 			if grade := report.Grades()[0]; report.Summary().Pass < test.passes || !strings.Contains(grade.Coverage, test.coverage) {

@@ -37,7 +37,7 @@ func TestBrokenConnectionsAreNotFindings(t *testing.T) {
 				}
 				for _, r := range report.Results {
 					if r.Status != conformance.Pass {
-						t.Errorf("%s/%s: %s: %s", r.Operation, r.Case, r.Status, r.Finding)
+						t.Errorf("%s/%s is %s, want a pass: %s", r.Operation, r.Case, r.Status, r.Finding)
 					}
 				}
 				if len(report.Leftovers) > 0 {
@@ -84,7 +84,7 @@ func TestPersistentDisconnectsAreReported(t *testing.T) {
 			}
 			r := report.Results[0]
 			if r.Status != test.want || r.Harm == conformance.LostData || !strings.Contains(r.Finding, "no complete response") {
-				t.Errorf("%s (%s): %s", r.Status, r.Harm, r.Finding)
+				t.Errorf("the case is %s (%s), want a report of the lost response without data loss: %s", r.Status, r.Harm, r.Finding)
 			}
 			baseline := conformance.Baseline{}
 			baseline.Update(report)

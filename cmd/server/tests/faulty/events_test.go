@@ -57,7 +57,7 @@ func TestSingleTokenIssuers(t *testing.T) {
 			})
 			r := runSuite(t, &Fault{install: issuer}, "dropTable/new-token").Results[0]
 			if r.Status != conformance.Skipped || !strings.Contains(r.Finding, "one token at a time") {
-				t.Errorf("%s: %s", r.Status, r.Finding)
+				t.Errorf("new-token is %s, want it skipped because only one token is valid: %s", r.Status, r.Finding)
 			}
 		})
 	}
@@ -77,7 +77,7 @@ func TestRejectedEvents(t *testing.T) {
 	report := runSuite(t, &Fault{install: refuse}, "updateTable/renamed", "updateTable/dropped")
 	for id, want := range map[string]conformance.Status{"renamed": conformance.Skipped, "dropped": conformance.Pass} {
 		if r := report.Result("updateTable", id); r.Status != want {
-			t.Errorf("%s: %s: %s", id, r.Status, r.Finding)
+			t.Errorf("%s has the unexpected status %s: %s", id, r.Status, r.Finding)
 		}
 	}
 }
@@ -100,7 +100,7 @@ func TestEventFindings(t *testing.T) {
 			}
 			isMissing := func(kind string) bool { return !slices.Contains(r.Symptoms, kind) }
 			if r.Level != want.level || slices.ContainsFunc([]string{"change", "no-change", "refusal"}, isMissing) {
-				t.Errorf("%s: %s", r.Level, r.Finding)
+				t.Errorf("the failure has level %s, want the level of its case and a symptom for each kind of attempt: %s", r.Level, r.Finding)
 			}
 		})
 	}

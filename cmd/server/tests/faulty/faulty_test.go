@@ -71,7 +71,7 @@ func TestCorrectServers(t *testing.T) {
 			report := runSuite(t, &Fault{install: changeGuard(test.change)}, test.only...)
 			for _, r := range report.Results {
 				if r.Status == conformance.Fail || r.Status == conformance.Inconclusive {
-					t.Errorf("%s/%s: %s: %s", r.Operation, r.Case, r.Status, r.Finding)
+					t.Errorf("%s/%s is %s, want no problem: %s", r.Operation, r.Case, r.Status, r.Finding)
 				}
 			}
 			if s := report.Summary(); s.Pass < test.passes {
@@ -140,7 +140,7 @@ func compareReport(t *testing.T, name string, report *conformance.Report) {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(string(want), got); diff != "" {
-		t.Errorf("%s: %s", golden, diff)
+		t.Errorf("the report differs from %s (-want +got):\n%s", golden, diff)
 	}
 }
 
@@ -228,7 +228,7 @@ func TestAllOperations(t *testing.T) {
 			for _, r := range report.Results {
 				isPlan := r.Operation == "planTableScan" || r.Operation == "cancelPlanning"
 				if r.Status != conformance.Fail && r.Status != conformance.Skipped && !isPlan {
-					t.Errorf("%s/%s: %s: %s", r.Operation, r.Case, r.Status, r.Finding)
+					t.Errorf("%s/%s is %s, want a failure or a skip: %s", r.Operation, r.Case, r.Status, r.Finding)
 				}
 			}
 		})

@@ -34,7 +34,7 @@ func TestGatewaysThatDropKeys(t *testing.T) {
 			})
 			r := runSuite(t, &Fault{install: gateway}, operation+"/forms").Results[0]
 			if r.Status != conformance.Fail || !slices.Contains(r.Symptoms, test.form) || strings.Contains(r.Finding, "also fails") {
-				t.Errorf("%s: %s", r.Status, r.Finding)
+				t.Errorf("forms is %s, want a failure of only the affected form: %s", r.Status, r.Finding)
 			}
 		})
 	}
@@ -52,6 +52,6 @@ func TestGatewayWithBodySizeLimit(t *testing.T) {
 	})
 	r := runSuite(t, &Fault{install: gateway}, "createTable/forms").Results[0]
 	if r.Status != conformance.Pass || !strings.Contains(r.Finding, "not tested with a body over 64 KiB, which") {
-		t.Errorf("%s: %s", r.Status, r.Finding)
+		t.Errorf("forms is %s, want a pass that names the untested large body: %s", r.Status, r.Finding)
 	}
 }

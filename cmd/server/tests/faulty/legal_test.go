@@ -94,7 +94,7 @@ func expectLegal(t *testing.T, report *conformance.Report) {
 	for _, r := range report.Results {
 		isAllowed := r.Status == conformance.Pass || r.Status == conformance.Fail && r.Level == conformance.Quality && r.Case != "replay"
 		if !isAllowed {
-			t.Errorf("%s/%s: %s (%s): %s", r.Operation, r.Case, r.Status, r.Level, r.Finding)
+			t.Errorf("%s/%s is %s (%s), want a pass or a quality finding: %s", r.Operation, r.Case, r.Status, r.Level, r.Finding)
 		}
 	}
 }
@@ -124,7 +124,7 @@ func TestLeaseAfterDisconnectDoesNotFail(t *testing.T) {
 	options := conformance.Options{Only: []string{"updateTable/disconnect"}}
 	r := runSuiteAt(pending.watch(t.Context()), t, Start(t, holdsLease), holdsLease, options).Results[0]
 	if r.Status != conformance.Inconclusive {
-		t.Errorf("%s: %s", r.Status, r.Finding)
+		t.Errorf("disconnect is %s, want inconclusive: %s", r.Status, r.Finding)
 	}
 }
 
@@ -194,7 +194,7 @@ func TestReplayByLoadWithDifferentSchemaFails(t *testing.T) {
 		g.ServeHTTP(w, r)
 	})
 	if r := runSuite(t, &Fault{install: loadsNamespace}, "updateProperties/replay").Results[0]; r.Status != conformance.Fail {
-		t.Errorf("%s: %s", r.Status, r.Finding)
+		t.Errorf("replay is %s, want a failure: %s", r.Status, r.Finding)
 	}
 }
 

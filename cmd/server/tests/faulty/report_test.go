@@ -84,7 +84,7 @@ func TestPermittedRejections(t *testing.T) {
 			for _, r := range report.Results {
 				mustPass := report.Suite == conformance.ClusterSuite || r.Operation == "updateTable"
 				if r.Status != conformance.Pass && (mustPass || r.Status != conformance.Skipped) {
-					t.Errorf("%d: %s/%s: %s: %s", status, r.Operation, r.Case, r.Status, r.Finding)
+					t.Errorf("with status %d, %s/%s is %s, want a pass, or a skip for an optional operation: %s", status, r.Operation, r.Case, r.Status, r.Finding)
 				}
 			}
 		}

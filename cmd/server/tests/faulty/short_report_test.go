@@ -236,7 +236,7 @@ func TestEvictionWhenOnlyCommitsHonorKeys(t *testing.T) {
 		t.Fatal(err)
 	}
 	if r := report.Results[0]; r.Harm != conformance.WrongStatus {
-		t.Errorf("%s, %s: %s", r.Status, r.Harm, r.Finding)
+		t.Errorf("many-keys is %s with harm %s, want wrong-status: %s", r.Status, r.Harm, r.Finding)
 	}
 	if text := expectShortReport(t, report, 1); !strings.Contains(text, "for i in $(seq 1000 1199); do curl") {
 		t.Error(text)

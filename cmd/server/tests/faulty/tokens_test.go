@@ -18,6 +18,6 @@ func TestStateUnknownForNewKeyDoesNotPass(t *testing.T) {
 	})
 	r := runSuite(t, &Fault{install: refusesNothing}, "updateTable/authorization").Results[0]
 	if r.Status != conformance.Inconclusive || !strings.Contains(r.Finding, "with an invalid token got 500") {
-		t.Errorf("%s: %s", r.Status, r.Finding)
+		t.Errorf("authorization is %s, want inconclusive because of the 500: %s", r.Status, r.Finding)
 	}
 }

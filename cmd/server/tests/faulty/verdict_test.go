@@ -129,7 +129,7 @@ func TestNoVerdictWithoutFinalResponse(t *testing.T) {
 	for _, status := range []int{401, 403, 429, 503, 504} {
 		for _, r := range runCatalog(t, startCatalog(t, catalog, on("updateTable", respond(status))), options).Results {
 			if r.Status == conformance.Pass || r.Status == conformance.Fail {
-				t.Errorf("%d: %s: %s: %s", status, r.Case, r.Status, r.Finding)
+				t.Errorf("with status %d, %s is %s, want no verdict: %s", status, r.Case, r.Status, r.Finding)
 			}
 		}
 	}
@@ -204,6 +204,6 @@ func TestFormsReportTheWorstHarm(t *testing.T) {
 	r := report.Results[0]
 	want := []string{"complete", "failure:no-query/undone,must,lost-data", "failure:purge/replay,must,refused-request,400", "no-query", "purge"}
 	if r.Harm != conformance.LostData || !slices.Equal(r.Symptoms, want) {
-		t.Errorf("%s, %q: %s", r.Harm, r.Symptoms, r.Finding)
+		t.Errorf("forms has harm %s and symptoms %q, want lost-data and a symptom for each form: %s", r.Harm, r.Symptoms, r.Finding)
 	}
 }
