@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -303,6 +304,8 @@ func (b Baseline) Apply(r *Report) {
 // baseline was written.
 const newCaseNote = " (this case is not in the baseline)"
 
+var serverErrorSymptom = regexp.MustCompile(`\b5\d\d\b`)
+
 // judge returns the result with Known and LostFeature set.
 func (b Baseline) judge(result Result) Result {
 	switch known, lost := b[result.name()], b.lostParts(result); {
@@ -318,8 +321,9 @@ func (b Baseline) judge(result Result) Result {
 		// A server that returned a wrong status in the baseline may now close the connection
 		// instead.
 		isVagueRace := runner.DependsOnTiming(result.Case) && !b.listsFailuresOf(result.name())
-		// Releases up to 0.10 recorded an unknown outcome as a failure.
-		wasFailure := slices.Contains(result.Symptoms, runner.UnknownOutcome)
+		// Releases up to 0.10 recorded an unknown outcome as a failure with the 5xx as its symptom.
+		wasFailure := slices.Contains(result.Symptoms, runner.UnknownOutcome) &&
+			slices.ContainsFunc(slices.Concat(b.details(result.name())...), serverErrorSymptom.MatchString)
 		result.Known = b.failures(result.name()) == nil || isVagueRace || wasFailure
 	case result.Status == known:
 		if result.Known = b.covers(result); !result.Known {

@@ -40,7 +40,12 @@ var decoyCases = []definition{
 		}
 		r.expectStored(o, o.identity())
 	}),
-	newCase("createNamespace/joined-levels", must, "parameter namespace", `["a","b"] and ["ab"] are different namespaces`, testJoinedLevels),
+	newCase("createNamespace/joined-levels", must, "parameter namespace", `["a","b"] and ["ab"] are different namespaces`, func(r *caseRun) {
+		r.end(r.RunOrSkip(func(child *runner.Session) error {
+			testJoinedLevels(&caseRun{Session: child, sharedState: r.sharedState})
+			return nil // the child's Err has the outcome
+		}))
+	}),
 }
 
 // testJoinedLevels catches servers that join a namespace's levels with a separator that their

@@ -45,8 +45,10 @@ func (r *caseRun) retryIfApplied(f *firstAttempt, before catalogState) error {
 	}
 
 	r.log.stalled = nil // the server may hold the key until it knows the outcome
-	if r.caseID != "replay" && !r.probeOperation(r.operation.ID).acceptsKey {
+	if got.Status >= http.StatusInternalServerError {
 		r.Decide()
+	}
+	if r.caseID != "replay" && !r.probeOperation(r.operation.ID).acceptsKey {
 		return runner.Repeatsf("requests with a key are applied but get a 5xx; see the replay case")
 	}
 	return runner.UnknownOutcomef(format+"got %v, which is safe but leaves no outcome to replay", first, got)

@@ -139,8 +139,7 @@ func (r *caseRun) requireReplays() error {
 	return nil
 }
 
-// only returns a case for some operations. Like those of cross, it is skipped if the server rejects
-// its setup.
+// only returns a case for some operations. It is skipped if its setup fails.
 func only(test func(*caseRun) error, operationIDs ...string) func(*caseRun) error {
 	return func(r *caseRun) error {
 		if !slices.Contains(operationIDs, r.operation.ID) {
@@ -149,9 +148,13 @@ func only(test func(*caseRun) error, operationIDs ...string) func(*caseRun) erro
 		if err := r.requireReplays(); err != nil {
 			return err
 		}
-		var run cellRun
-		r.step(&run, func() error { return test(r) })
-		return run.err
+		return r.RunOrSkip(func(child *runner.Session) error {
+			err := test(r.suite.newRun(child, r.caseID, r.operation))
+			if errors.Is(err, errTooSlow) {
+				return runner.SkipForOptions(errTooSlow.Error())
+			}
+			return err
+		})
 	}
 }
 

@@ -107,7 +107,7 @@ func testForms(r *caseRun) error {
 					worst, r.Calls = err, child.Calls
 				}
 			case runner.Inconclusive:
-				if !slices.Contains(result.Symptoms, runner.Transient) {
+				if !isTransient(err) && !slices.Contains(result.Symptoms, runner.UnknownOutcome) {
 					untested = append(untested, f.id)
 				}
 				if worst == nil {

@@ -59,8 +59,7 @@ func (r *caseRun) checkRetryAfterGrowth(commits, minSize int) error {
 	case got.Refused():
 		err = r.rejectionHarm(got).Failf("%s got %v", label, got).Wantf("a success or 5xx")
 	case got.Status >= 500:
-		r.log.stalled = nil // a 503 is as safe as any other 5xx
-		r.Decide()
+		r.Decide() // a lasting 503 is as safe as any other 5xx
 		return runner.Passf("%s was not executed again, but got %d", label, got.Status)
 	default:
 		return got.Err

@@ -242,9 +242,8 @@ var metadataFields = []string{"metadata-location", "metadata"}
 func (r *caseRun) isReload(m mutation, first, replay rest.Response) bool {
 	fields := loadedFields[m.request.Operation().ID]
 	isAlike := replay.OK() && replay.Status == first.Status && replay.MediaType() == first.MediaType()
-	if id := m.request.Operation().ID; isAlike && id == "updateProperties" {
-		// A second execution returns the same lists, but changes nothing that the caller could see.
-		return listsSameKeys(first, replay) && !r.probeOperation(id).ignoresKey
+	if isAlike && m.request.Operation().ID == "updateProperties" {
+		return listsSameKeys(first, replay) && r.recomputesProperties()
 	}
 	if fields == nil || m.subject == nil || !isAlike {
 		return false
@@ -263,6 +262,19 @@ func listsSameKeys(a, b rest.Response) bool {
 		return map[string]any{"updated": got.Value("updated"), "removed": removals}
 	}
 	return rest.JSONDifference("", lists(a), lists(b)) == ""
+}
+
+// recomputesProperties reports whether even a plain replay of updateProperties differs from the
+// first response. If it doesn't, a changed list of missing keys reveals a second execution.
+func (r *caseRun) recomputesProperties() bool {
+	r.suite.checkRecomputation.Do(func() {
+		r.runControl(after((*caseRun).prepareAndSend, func(control *caseRun, f *firstAttempt) error {
+			replay := control.Send(f.request, rest.WithKey(f.key))
+			r.suite.recomputesProperties = rest.Difference(f.response, replay) != ""
+			return nil
+		}))
+	})
+	return r.suite.recomputesProperties && !r.probeOperation(r.operation.ID).ignoresKey
 }
 
 // isReloadOf is isReload for concurrent responses, where it's unknown which one came first. The

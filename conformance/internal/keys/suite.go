@@ -6,6 +6,7 @@
 package keys
 
 import (
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -32,6 +33,9 @@ type Suite struct {
 	hasStuckKey     atomic.Bool // a case proved that a key stays busy forever
 	hasUnsharedKeys atomic.Bool // a probe saw a retry executed only on a new connection
 	losesRecords    atomic.Bool // the same kind of retry was both replayed and executed
+
+	checkRecomputation   sync.Once
+	recomputesProperties bool
 }
 
 // NewSuite returns a suite for one run.

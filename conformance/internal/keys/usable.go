@@ -30,7 +30,7 @@ func testReplayedETag(r *caseRun, f *firstAttempt) error {
 func testETagAfterCommit(r *caseRun) error {
 	f, err := r.prepareAndSend()
 	if err != nil {
-		return err
+		return runner.Repeatsf("the first attempt failed; see the replay case")
 	}
 	load := rest.Get(f.subject.path())
 	original := r.SendOrSetError(load)

@@ -3,6 +3,7 @@ package runner
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 )
@@ -82,4 +83,22 @@ func (r *Session) WithSharedChild(name string, f func(*Session)) {
 		}
 		name += "r"
 	}
+}
+
+// RunOrSkip runs a check in a child session, and skips the case instead of leaving it inconclusive.
+// It is for checks whose unusual setup a correct server, or its gateway, may fail in any way.
+func (r *Session) RunOrSkip(check func(*Session) error) (err error) {
+	r.WithSharedChild("check", func(child *Session) {
+		err = child.Conclude(check(child))
+		r.Calls = child.Calls
+	})
+	result := NewResult("", err)
+	if result.Status != Inconclusive {
+		return err
+	}
+	reason := "could not be tested: " + MaskNamespaces(result.Finding)
+	if slices.Contains(result.Symptoms, Transient) {
+		return SkipForOptions(reason)
+	}
+	return Skipf("%s", reason)
 }

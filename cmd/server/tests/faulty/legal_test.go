@@ -3,6 +3,7 @@ package faulty
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
 	"net/http"
 	"path"
@@ -145,15 +146,40 @@ func hideFirstSuccess(g *guard) http.Handler {
 // A 5xx for both an applied request and its retry is safe, but the case has nothing to compare.
 func TestUnknownOutcomeIsInconclusive(t *testing.T) {
 	t.Parallel()
-	keepsKey := changeGuard(func(g *guard) {
-		g.failAfterChange(http.StatusInternalServerError)
-		g.isFinal = func(*http.Request, *response) bool { return true }
-	})
-	report := runSuite(t, &Fault{install: keepsKey}, "updateTable/replay", "updateTable/undone")
-	if got := report.Result("updateTable", "replay"); got.Status != conformance.Inconclusive || report.ExitCode() != conformance.ExitInconclusive {
-		t.Errorf("the replay case is %s with exit code %d, want inconclusive: %s", got.Status, report.ExitCode(), got.Finding)
+	for _, status := range []int{http.StatusInternalServerError, http.StatusServiceUnavailable} {
+		keepsKey := changeGuard(func(g *guard) {
+			g.failAfterChange(status)
+			g.isFinal = func(*http.Request, *response) bool { return true }
+		})
+		report := runSuite(t, &Fault{install: keepsKey, retryTimeout: shortRetryTimeout}, "updateTable/replay", "updateTable/undone")
+		if got := report.Result("updateTable", "replay"); got.Status != conformance.Inconclusive || report.ExitCode() != conformance.ExitInconclusive {
+			t.Errorf("with status %d, replay is %s with exit code %d, want inconclusive: %s", status, got.Status, report.ExitCode(), got.Finding)
+		}
+		expectBaselinePasses(t, report, fmt.Sprint("pass updateTable/without-key\nfail updateTable/replay must refused-request ", status))
 	}
-	expectBaselinePasses(t, report, "fail updateTable/replay must refused-request 500\npass updateTable/without-key")
+}
+
+// A server may refuse a large table or credentials in any way, without affecting the verdict.
+func TestRefusedSetupIsSkipped(t *testing.T) {
+	t.Parallel()
+	for _, status := range []int{http.StatusRequestEntityTooLarge, http.StatusInternalServerError, http.StatusServiceUnavailable, 0} {
+		refuses := addMiddleware(func(g *guard, w http.ResponseWriter, r *http.Request) {
+			switch {
+			case r.ContentLength < 32<<10 && r.Header.Get("X-Iceberg-Access-Delegation") == "":
+				g.ServeHTTP(w, r)
+			case status == 0:
+				panic(http.ErrAbortHandler)
+			default:
+				w.WriteHeader(status)
+			}
+		})
+		report := runSuite(t, &Fault{install: refuses, retryTimeout: shortRetryTimeout}, "updateTable/large-table", "createTable/vended-credentials")
+		for _, r := range report.Results {
+			if r.Status != conformance.Skipped {
+				t.Errorf("with status %d, %s is %s, want a skip: %s", status, r.Case, r.Status, r.Finding)
+			}
+		}
+	}
 }
 
 // The lifetime is optional, so only a misplaced or invalid one violates the spec.

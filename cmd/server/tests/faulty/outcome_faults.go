@@ -45,6 +45,14 @@ var outcomeFaults = []Fault{
 		}),
 	},
 	{
+		// Only the list of missing properties shows the second execution.
+		Name: "executes updateProperties again for an uppercase key", Fails: []string{"key-case"}, QualityOnly: true,
+		Operations: []string{"updateProperties/replay", "updateProperties/key-case"},
+		install: changeGuard(func(g *guard) {
+			g.parseKey = func(values []string) (string, bool) { return values[0], true }
+		}),
+	},
+	{
 		Name: "rejects the retry of a variant", Fails: []string{"forms"}, Operations: []string{"dropTable/forms", "dropTable/replay"},
 		Heading: "gets an error (for a purge)",
 		install: addMiddleware(func(g *guard, w http.ResponseWriter, r *http.Request) {
