@@ -3,21 +3,63 @@ package conformance
 import (
 	"slices"
 
+	"github.com/onceberg/onceberg/conformance/internal/keys"
 	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
-// mergeClockCause doesn't blame the client's clock if the server forgets keys with a correct clock
-// too, because the keys of other cases may have evicted the one under test.
-func (r *Report) mergeClockCause() {
-	isForgotten := func(result Result) bool { return runner.Cause(result.Signature) == runner.ForgottenKey }
-	if !slices.ContainsFunc(r.Results, isForgotten) {
-		return
+// confirmingRepeats is how often a case must fail again for its scenario to count as the cause.
+const confirmingRepeats = 2
+
+// confirmCauses repeats one case for each cause, now that the server is idle. If one passes, the
+// server misses its records at random or under load, which can fail any case. Only the causes whose
+// case failed again then keep their own heading.
+func (r *Report) confirmCauses(b Baseline, cases []runner.Case, run caseRunner) {
+	isSuspect := func(result Result) bool {
+		return result.Status == Fail && keys.NeedsRecord(runner.Cause(result.Signature))
 	}
-	for i, result := range r.Results {
-		if runner.Cause(result.Signature) == runner.ClientClock && result.Level != Quality {
-			r.Results[i].Signature = string(runner.ForgottenKey)
+	examples := map[string]Result{} // by signature
+	for _, result := range r.Results {
+		other, found := examples[result.Signature]
+		if isSuspect(result) && isRepeatable(result) && !b.judge(result).Known && (!found || result.Duration < other.Duration) {
+			examples[result.Signature] = result
 		}
 	}
+	causes := len(examples)
+	isExample := func(result Result) bool { return examples[result.Signature].name() == result.name() }
+	for range confirmingRepeats {
+		isComplete := r.repeat(cases, run, isExample, func(earlier *Result, next Result) {
+			if next.Status == Pass {
+				delete(examples, earlier.Signature)
+			}
+		})
+		if !isComplete {
+			return
+		}
+	}
+	if len(examples) == causes {
+		return
+	}
+
+	cause := runner.LostRecords
+	if _, evicts := examples[string(runner.ForgottenKey)]; evicts {
+		cause = runner.ForgottenKey // the run's own keys have pushed the others out
+	}
+	for i, result := range r.Results {
+		if _, isConfirmed := examples[result.Signature]; isSuspect(result) && !isConfirmed {
+			r.Results[i].Signature = string(cause)
+		}
+	}
+}
+
+// isRepeatable reports whether a failure can be expected to recur quickly if its cause is right.
+func isRepeatable(result Result) bool {
+	switch cause := runner.Cause(result.Signature); {
+	case cause == runner.UnsharedKeys, cause == runner.LostRecords:
+		return false // these have their own evidence
+	case result.Case == "forms":
+		return cause != runner.UnguardedAttempt && keys.SteadyForms(result.Symptoms) != nil
+	}
+	return !isRace(result.Case) && result.Case != "late-retry" && result.Case != "lifetime-end"
 }
 
 // mergeScanCauses lists the failures of a scan operation under the heading of the mutations that

@@ -29,11 +29,13 @@ func (r *Report) adjustReproduction(result *render.Result) {
 		result.Commands = []string{r.command(result.Name())}
 	case slices.Contains(result.Commands, "wait"):
 		hint = "# If the requests don't overlap, run: " + r.command(result.Name())
+	case cause == runner.ReleasedKey, cause == runner.Stored503:
+		hint = "# If the first attempt succeeds, its 5xx is intermittent. Run: " + r.command(r.Only...)
 	case cause == runner.ForgottenKey && !strings.HasPrefix(result.Case, "many-"):
-		result.MayNeedLoad = true
 		hint = "# If the retry is replayed, other cases' keys evicted this one. Run: " + r.command(r.Only...)
 	}
 	if hint != "" {
+		result.MayPass = true
 		result.Commands = append(slices.Clone(result.Commands), hint)
 	}
 }

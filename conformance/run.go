@@ -40,17 +40,20 @@ func Run(ctx context.Context, target Target, options Options) (*Report, error) {
 		return nil, runError{err}
 	}
 	report.Operations = slices.DeleteFunc(report.Operations, func(op Operation) bool { return !generated.FindOperation(op.ID).Idempotent })
-	for i := range report.Operations {
-		op := &report.Operations[i]
-		op.IgnoresKey, op.Problem = suite.IgnoresKey(op.ID), suite.Problem(op.ID)
-	}
+	missesRecords := map[string]bool{}
 	for i, result := range report.Results {
 		if result.Status == Fail {
-			report.Results[i].Signature = string(suite.RootCause(runner.Cause(result.Signature)))
+			cause := suite.RootCause(runner.Cause(result.Signature))
+			report.Results[i].Signature = string(cause)
+			missesRecords[result.Operation] = missesRecords[result.Operation] || cause == runner.LostRecords
 		}
 	}
+	for i := range report.Operations {
+		op := &report.Operations[i]
+		op.IgnoresKey = suite.IgnoresKey(op.ID) && !missesRecords[op.ID]
+		op.Problem = suite.Problem(op.ID)
+	}
 	report.mergeScanCauses()
-	report.mergeClockCause()
 	return report, nil
 }
 
@@ -127,13 +130,23 @@ func (r *Report) runWith(ctx context.Context, client *rest.Client, options Optio
 			publish(result)
 		})
 	}
-	if isComplete && options.RepeatRaces {
-		r.findRareFailures(cases, runCases)
-	} else if isComplete {
-		r.confirmRaces(options.Baseline, cases, runCases)
+	if isComplete {
+		r.repeatUncertain(options, cases, runCases)
 	}
 	r.Duration = time.Since(started)
 	options.Baseline.Apply(r)
+}
+
+// repeatUncertain reruns the cases whose result or cause may be a matter of chance.
+func (r *Report) repeatUncertain(options Options, cases []runner.Case, run caseRunner) {
+	if options.RepeatRaces {
+		r.findRareFailures(cases, run)
+	} else {
+		r.confirmRaces(options.Baseline, cases, run)
+	}
+	if r.Suite == "" && r.Unreachable == "" && !r.Interrupted {
+		r.confirmCauses(options.Baseline, cases, run)
+	}
 }
 
 // skipRepeated marks a failed case as skipped if one of the originals failed with the same harm and

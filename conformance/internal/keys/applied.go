@@ -1,6 +1,7 @@
 package keys
 
 import (
+	"errors"
 	"net/http"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
@@ -26,14 +27,22 @@ func (r *caseRun) retryIfApplied(f *firstAttempt, before catalogState) error {
 	}
 
 	got := f.response
-	if isServerError(got) {
+	wasRetried := !isServerError(got) // by Send, as after 502, 503 and 504
+	if !wasRetried {
 		first = got
 		got = r.Send(f.request, options)
-	} // otherwise Send has already retried, as it does after 502, 503 and 504
+	}
+	if errors.Is(got.Err, runner.ErrBusy) && got.Status >= http.StatusInternalServerError {
+		// This 5xx is the result, so it needs no explanation, and later cases need not wait as long.
+		r.log.stalled = nil
+		r.Decide()
+		r.suite.hasWaitedInVain.Store(true)
+	}
+
 	now := f.readState()
 	const format = "the first attempt was applied but got %v, and its retry "
 	switch {
-	case !now.equal(applied), first.Status != f.response.Status && checkOneEffect(before, now, "") != nil:
+	case !now.equal(applied), wasRetried && checkOneEffect(before, now, "") != nil:
 		return runner.LostData.Failf(format+"was executed again and got %v. %s", first, got, describeChange(before, now)).
 			At(runner.Must).Because(runner.ReleasedKey).About(got).Wantf("no change to the catalog")
 	case got.OK():
@@ -44,10 +53,6 @@ func (r *caseRun) retryIfApplied(f *firstAttempt, before catalogState) error {
 			At(runner.Should).Because(runner.ReleasedKey).About(got).Wantf("a success or 5xx")
 	}
 
-	r.log.stalled = nil // the server may hold the key until it knows the outcome
-	if got.Status >= http.StatusInternalServerError {
-		r.Decide()
-	}
 	if r.caseID != "replay" && !r.probeOperation(r.operation.ID).acceptsKey {
 		return runner.Repeatsf("requests with a key are applied but get a 5xx; see the replay case")
 	}

@@ -36,7 +36,7 @@ func (r *caseRun) assignCause(err error, fallback runner.Cause) error {
 	switch p := r.probeOperation(r.operation.ID); {
 	case p.ignoresKey:
 		cause = runner.SecondEffect
-	case cause == runner.UncheckedFormat, cause == runner.LateAuthentication:
+	case !NeedsRecord(cause):
 	case observed == "":
 		// Blame the case's scenario, unless a plain retry fails too.
 		cause = cmp.Or(r.causeOfPlainRetry(), fallback)
@@ -52,13 +52,17 @@ func (r *caseRun) assignCause(err error, fallback runner.Cause) error {
 	return because(err, r.suite.RootCause(cause))
 }
 
+// NeedsRecord reports whether a missing record could explain a failure with this cause.
+func NeedsRecord(cause runner.Cause) bool {
+	return cause != runner.UncheckedFormat && cause != runner.LateAuthentication && !slices.Contains(independentCauses, cause)
+}
+
 // RootCause returns the cause to report for a failure. If the server finds its records only by
 // chance, any case with a retry can fail, whatever its scenario. Call it again after the run, since
 // the evidence may have come after the failure.
 func (s *Suite) RootCause(cause runner.Cause) runner.Cause {
-	needsNoRetry := cause == runner.UncheckedFormat || cause == runner.LateAuthentication
 	switch {
-	case needsNoRetry, slices.Contains(independentCauses, cause):
+	case !NeedsRecord(cause):
 		return cause
 	case s.hasUnsharedKeys.Load():
 		return runner.UnsharedKeys

@@ -87,7 +87,7 @@ func asksForRetry(got rest.Response) bool {
 // retryTimeout returns how long to retry a request with a key.
 func (r *caseRun) retryTimeout(history keyHistory) time.Duration {
 	switch lifetime := r.Client.Config.KeyLifetime(); {
-	case r.suite.hasStuckKey.Load():
+	case r.suite.hasStuckKey.Load(), r.suite.hasWaitedInVain.Load():
 		return min(r.Options.RetryTimeout, shortRetryTimeout)
 	case lifetime > 0 && !history.completed.IsZero():
 		// A stuck key can only be recognized before it expires.

@@ -31,6 +31,7 @@ type Suite struct {
 	probes map[string]*sharedProbe // by operationId
 
 	hasStuckKey     atomic.Bool // a case proved that a key stays busy forever
+	hasWaitedInVain atomic.Bool // retries of an applied request got a 5xx for the whole timeout
 	hasUnsharedKeys atomic.Bool // a probe saw a retry executed only on a new connection
 	losesRecords    atomic.Bool // the same kind of retry was both replayed and executed
 

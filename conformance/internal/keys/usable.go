@@ -1,6 +1,7 @@
 package keys
 
 import (
+	"cmp"
 	"net/http"
 	"slices"
 	"strings"
@@ -20,7 +21,8 @@ func testReplayedETag(r *caseRun, f *firstAttempt) error {
 	}
 	replay := r.Send(f.request, rest.WithKey(f.key))
 	if got := replay.Header.Get("ETag"); got != want {
-		return runner.Failf("the first response had the ETag %s, but the replay had %q", want, got).About(replay).Wantf("the ETag %s", want)
+		return runner.Failf("the first response had the ETag %s, but the replay had %s", want, cmp.Or(got, "none")).
+			About(replay).Wantf("the ETag of the first response")
 	}
 	return nil
 }
@@ -90,7 +92,7 @@ func hasStorageCredentials(got rest.Response) bool {
 	}
 	for _, config := range configs {
 		for name, value := range rest.AsObject(config) {
-			isSecret := secretname.Matches(name) && !strings.Contains(name, "expires")
+			isSecret := secretname.Matches(name) && !strings.Contains(name, "expires") && !strings.HasSuffix(name, "key-id")
 			if isSecret && strings.Contains(name, ".") && value != "" {
 				return true
 			}

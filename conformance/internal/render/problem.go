@@ -62,16 +62,15 @@ func (r Result) scriptSize() (size int) {
 	return size
 }
 
-// example returns the result that reproduces a problem best. It prefers a failure with a curl
-// script, then one of the most serious and the plain replay case, and avoids races because curl
-// can't control their timing.
+// example returns the result that reproduces a problem best. It prefers a failure with a
+// deterministic curl script, then one of the most serious, then the plain replay case.
 func example(group []Result) Result {
 	worst := group[0]
 	drawbacks := func(r Result) []int {
 		return []int{
-			count(r.Status != worst.Status), count(!r.hasShortScript()), count(r.NeedsConform), count(r.MayNeedLoad),
-			count(r.Label() != worst.Label()), count(r.Case != "replay"),
-			count(r.Case == "forms"), // its finding lists every variant, and it may have failed in a race
+			count(r.Status != worst.Status), count(!r.hasShortScript()), count(r.Blocks() != worst.Blocks()),
+			count(r.NeedsConform), count(r.MayPass), count(r.Label() != worst.Label()), count(r.Case != "replay"),
+			count(r.Case == "forms"), // its finding lists every variant
 			count(runner.DependsOnTiming(r.Case)), r.scriptSize(),
 		}
 	}

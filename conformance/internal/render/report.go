@@ -92,8 +92,8 @@ type Result struct {
 	SavedSignature string
 	// NeedsConform is true if curl can't reproduce the problem, so Commands runs conform instead.
 	NeedsConform bool
-	// MayNeedLoad is true if the problem may occur only while other cases are running.
-	MayNeedLoad bool
+	// MayPass is true if the script shows the problem only with the right timing or load.
+	MayPass bool
 	// Variants describes the request variants that failed, if the case tests only variants.
 	Variants []string
 }

@@ -59,7 +59,8 @@ func (r *Report) formatMinor(lines int) string {
 func writeShortProblem(out *strings.Builder, group []Result, isDetailed bool) {
 	shown := group[0]
 	reproduced := example(group)
-	if reproduced.Label() == shown.Label() {
+	// The finding of a race describes whichever response came first, which obscures a simpler bug.
+	if reproduced.Label() == shown.Label() || runner.DependsOnTiming(shown.Case) && !runner.DependsOnTiming(reproduced.Case) {
 		shown = reproduced
 	}
 	heading := shown.heading()

@@ -98,7 +98,7 @@ func loopOverKeys(command, key string, n int) string {
 	node := key[strings.LastIndex(key, "-"):]
 	command = strings.Replace(command, node+"'", node[:len(node)-4]+`'"$i"`, 1)
 	command = strings.Replace(command, `"`+CounterProperty+`":"0"`, `"`+CounterProperty+`":"'"$i"'"`, 1)
-	return fmt.Sprintf("for i in $(seq %d %d); do %s; done", first, first+n-1, command)
+	return fmt.Sprintf("for i in $(seq %d %d); do %s >/dev/null; done", first, first+n-1, command)
 }
 
 // dropWaits omits the retries that only waited for a busy key, so that a slow server doesn't make
@@ -169,7 +169,7 @@ func linkETags(calls []Call, lines []string) {
 
 // compareHeaders makes a first attempt and its marked replay save their headers if those differ, and
 // returns the commands that show the difference. Otherwise the two responses could look identical.
-func compareHeaders(calls []Call, lines []string, wrong Mark) (commands []string) {
+func compareHeaders(calls []Call, lines []string, wrong Mark) []string {
 	replay := slices.IndexFunc(calls, wrong.isOn)
 	if replay < 0 || calls[replay].Options.Keys == nil {
 		return nil
@@ -177,16 +177,19 @@ func compareHeaders(calls []Call, lines []string, wrong Mark) (commands []string
 	first := slices.IndexFunc(calls, func(c Call) bool {
 		return slices.Equal(c.Options.Keys, calls[replay].Options.Keys) && c.Response.Status == wrong.Response.Status
 	})
-	for _, name := range []string{"Content-Type", "ETag"} {
-		if calls[first].Response.Header.Get(name) != wrong.Response.Header.Get(name) {
-			commands = append(commands, "grep -i '^"+name+":' first.headers replay.headers")
-		}
+	a, b := calls[first].Response, wrong.Response
+	var name string
+	switch {
+	case a.MediaType() != b.MediaType():
+		name = "Content-Type"
+	case a.Header.Get("ETag") != b.Header.Get("ETag") && Difference(a, b) == "":
+		name = "ETag"
+	default:
+		return nil
 	}
-	if commands != nil {
-		lines[first] += " -D first.headers"
-		lines[replay] += " -D replay.headers"
-	}
-	return commands
+	lines[first] += " -D first.headers"
+	lines[replay] += " -D replay.headers"
+	return []string{"grep -i '^" + name + ":' first.headers replay.headers"}
 }
 
 // linkValues finds the value at path in each response, and replaces its uses in later commands with

@@ -23,7 +23,7 @@ func loopOverNames(commands []string) (shorter []string) {
 			shorter, commands = append(shorter, commands[0]), commands[1:]
 			continue
 		}
-		loop := fmt.Sprintf(`for name in %s; do %s'"$name"'%s; done # %s`, strings.Join(names, " "), before, request, status)
+		loop := fmt.Sprintf(`for name in %s; do %s'"$name"'%s >/dev/null; done # %s`, strings.Join(names, " "), before, request, status)
 		shorter, commands = append(shorter, loop), commands[len(names):]
 	}
 	return append(shorter, commands...)

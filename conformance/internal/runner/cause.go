@@ -77,7 +77,7 @@ var explanations = map[Cause]Explanation{
 		Advice: "Store keys in a database that all nodes share.",
 	},
 	LostRecords: {
-		Title:    "Some retries are executed again, while others like them are replayed",
+		Title:    "Some retries are not replayed, although others like them are",
 		Why:      "After a lost response, the retry may repeat the change, undo newer work or fail with a conflict.",
 		Advice:   "Find out why a record can be missing, such as a race, a failed write, an eviction or a node with its own store.",
 		Sentence: retryReturnsOutcome,

@@ -5,6 +5,7 @@ import (
 	"compress/gzip"
 	"net/http"
 	"strings"
+	"sync"
 	"sync/atomic"
 )
 
@@ -22,6 +23,20 @@ var outcomeFaults = []Fault{
 		Heading:    "is applied but",
 		Operations: []string{"createTable/replay"}, Finding: "was applied but got 504",
 		install: changeGuard(func(g *guard) { g.failAfterChange(http.StatusGatewayTimeout) }),
+	},
+	{
+		Name: "releases the key after an applied commit gets 503", Fails: []string{"replay"}, Heading: "is applied but",
+		Operations: []string{"commitTransaction/replay"}, Finding: "was executed again",
+		install: changeGuard(func(g *guard) {
+			var seen sync.Map
+			g.execute = func(catalog http.Handler, r *http.Request) *response {
+				a := serve(catalog, r)
+				if _, isRetry := seen.LoadOrStore(r.Header.Get("Idempotency-Key"), true); isRetry {
+					return a
+				}
+				return retryLater()
+			}
+		}),
 	},
 	{
 		Name: "does not record responses over 400 kB", Fails: []string{"large-table"},
@@ -99,7 +114,7 @@ var outcomeFaults = []Fault{
 		Name: "replays without the vended credentials", Fails: []string{"vended-credentials"},
 		Heading:    "storage credentials",
 		Operations: []string{"createTable/replay", "createTable/vended-credentials"},
-		install:    vendCredentials(`"config":{"s3.secret-access-key":"first"}`, `"config":{"s3.region":"eu-west-1","token":"catalog"}`),
+		install:    vendCredentials(`"config":{"s3.secret-access-key":"first"}`, `"config":{"s3.access-key-id":"id","token":"catalog"}`),
 	},
 }
 

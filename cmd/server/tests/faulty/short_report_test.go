@@ -177,6 +177,19 @@ func TestRaceScriptOverlapsRequests(t *testing.T) {
 	}
 }
 
+// A case that passes when it is repeated doesn't name its scenario as the cause.
+func TestOneLostRecordIsNotBlamedOnItsCase(t *testing.T) {
+	t.Parallel()
+	var isLost atomic.Bool
+	losesOne := changeGuard(func(g *guard) {
+		g.isFinal = func(_ *http.Request, a *response) bool { return a.status < http.StatusBadRequest || isLost.Swap(true) }
+	})
+	text := expectShortReport(t, runSuite(t, &Fault{install: losesOne}, "dropTable/refusal"), 1)
+	if !strings.Contains(text, "Some retries are not replayed") || strings.Contains(text, "curl") {
+		t.Errorf("want a heading for an intermittent failure, and no curl script:\n%s", text)
+	}
+}
+
 // If only a variant of an operation ignores its key, the report doesn't blame the whole operation.
 func TestReportNamesVariants(t *testing.T) {
 	t.Parallel()
