@@ -7,6 +7,8 @@ SHELL := /bin/bash
 LINT = "$$("$(CURDIR)/scripts/tool" tools github.com/golangci/golangci-lint/v2/cmd/golangci-lint)"
 # If .golangci.yml enabled the formatters, "golangci-lint run" would format each file a second time.
 FORMAT = $(LINT) fmt --enable gofumpt,goimports
+# Run slow tests at full size, and fail instead of skipping when a test's program is missing.
+export ONCEBERG_TEST_FULL := 1
 # Property tests use a fixed seed. For fresh inputs, add RAPID_SEED=0 GOFLAGS=-count=1.
 export RAPID_SEED ?= 1
 # Tests have small heaps, so by default they spend a quarter of their time collecting garbage.

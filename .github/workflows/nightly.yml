@@ -58,6 +58,8 @@ jobs:
           go-version-file: go.mod
       - run: go run ./cmd/gen check
       - run: go test -short ./runtime/codec ./runtime/echov4 ./runtime/echov5 ./runtime/sqlguard ./store/memory ./tests/handlers ./tests/mount
+        env:
+          ONCEBERG_TEST_FULL: "1"
       - run: go run ./cmd/gen init --dir "$RUNNER_TEMP/catalog"
       - run: go generate && go tool gen check && go vet ./...
         working-directory: ${{ runner.temp }}/catalog

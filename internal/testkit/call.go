@@ -37,7 +37,7 @@ func CallOK(tb testing.TB, method, address, body string, headers ...string) (tex
 	tb.Helper()
 	status, text := Call(tb, method, address, body, headers...)
 	if status >= http.StatusMultipleChoices {
-		tb.Fatalf("%s %s: %d %.500s", method, address, status, text)
+		tb.Fatalf("%s %s returned %d: %.500s", method, address, status, text)
 	}
 	return text
 }

@@ -37,7 +37,7 @@ func (l *faultList) check(tb testing.TB) {
 	defer l.mu.Unlock()
 	for _, f := range l.faults {
 		if !f.happened.Load() && !tb.Skipped() {
-			tb.Errorf("the fault of %s never happened", f.line)
+			tb.Errorf("the fault injected at %s was never triggered", f.line)
 		}
 	}
 }

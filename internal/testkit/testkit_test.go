@@ -79,8 +79,8 @@ func TestFaultsMustHappen(t *testing.T) {
 					t.Errorf("after Restore, the server got %q", got)
 				}
 			})
-			if recorder.TB != nil && strings.Contains(fmt.Sprint(recorder.errors), "the fault of testkit_test.go:") == happens {
-				t.Errorf("%s has happened: %v; errors: %q", name, happens, recorder.errors)
+			if recorder.TB != nil && strings.Contains(fmt.Sprint(recorder.errors), "the fault injected at testkit_test.go:") == happens {
+				t.Errorf("%s: triggered = %v, errors = %q", name, happens, recorder.errors)
 			}
 		}
 	}

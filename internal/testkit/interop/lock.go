@@ -126,7 +126,7 @@ func (l *databaseLock) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case http.MethodDelete:
 		err = l.unlock()
 	default:
-		err = fmt.Errorf("the method %s is not supported", r.Method)
+		err = fmt.Errorf("unsupported method %s", r.Method)
 	}
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
@@ -139,7 +139,7 @@ func (l *databaseLock) lock(ctx context.Context) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.release != nil {
-		return errors.New("the database is locked already")
+		return errors.New("the database is already locked")
 	}
 	var err error
 	l.release, err = l.hold(ctx)

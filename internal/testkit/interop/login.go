@@ -51,7 +51,7 @@ func (l *LatestToken) Header(t *testing.T) string {
 	t.Helper()
 	header := l.header.Load()
 	if header == nil {
-		t.Fatal("the client has sent no token")
+		t.Fatal("the client did not send a token")
 	}
 	return *header
 }

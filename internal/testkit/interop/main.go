@@ -35,7 +35,7 @@ var Root = func() string {
 	panic("interop: the tests must run in a checkout, below its go.work")
 }()
 
-var out = flag.String("out", filepath.Join(Root, "bin", "interop"), "folder for logs and reports")
+var out = flag.String("out", filepath.Join(Root, "bin", "interop"), "directory for logs and reports")
 
 // OutFolder returns the directory for logs and reports.
 func OutFolder() string { return *out }
@@ -59,7 +59,7 @@ func Main(m *testing.M, name string) int {
 func SkipIfShort(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("-short: make interop runs this slow test")
+		t.Skip("too slow for -short; make interop runs it")
 	}
 }
 

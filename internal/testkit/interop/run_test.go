@@ -35,15 +35,15 @@ func TestCheckResult(t *testing.T) {
 			result := report.Suite{Tests: c.tests}
 			checkResult(&result, c.known, c.suite)
 			if c.want == "" && !result.OK() {
-				t.Errorf("%q, %v", result.Err, result.Tests)
+				t.Errorf("got error %q and tests %v", result.Err, result.Tests)
 			}
 			if !strings.Contains(result.Err, c.want) || c.want != "" && result.OK() {
-				t.Errorf("%q, want %q", result.Err, c.want)
+				t.Errorf("got error %q, want %q", result.Err, c.want)
 			}
 		})
 	}
 	result := report.Suite{Tests: []report.Test{passed, failed}}
 	if checkResult(&result, nil, Suite{}); result.OK() {
-		t.Error("a failure passed")
+		t.Error("a failed run was reported as passing")
 	}
 }

@@ -33,7 +33,7 @@ func Between(t *testing.T, page, from, to string) string {
 	_, rest, _ := strings.Cut(page, from)
 	part, _, found := strings.Cut(rest, to)
 	if !found {
-		t.Fatalf("the page has no part from %q to %q", from, to)
+		t.Fatalf("the page has no section from %q to %q", from, to)
 	}
 	return part
 }

@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
@@ -42,6 +43,7 @@ type Reader struct {
 
 // NewReader returns a Reader that works in an empty directory.
 func NewReader(t *testing.T) *Reader {
+	testkit.Need(t, "bash")
 	return &Reader{t: t, Folder: testproc.StableDir(t), URL: pageURL, Machine: strings.NewReplacer()}
 }
 
@@ -66,7 +68,7 @@ func (r *Reader) Follow(page string) {
 		case language == "text":
 			r.CheckOutput(text)
 		case file == "":
-			r.t.Fatalf("the page names no file for:\n%s", text)
+			r.t.Fatalf("the page does not name a file for this code block:\n%s", text)
 		case language == "diff":
 			r.Edit(file, text)
 		default:
@@ -136,7 +138,7 @@ func (r *Reader) Edit(file, diff string) {
 			}
 		}
 		if strings.Count(text, before) != 1 {
-			r.t.Fatalf("want this text once:\n%s\nin:\n%s", before, text)
+			r.t.Fatalf("want exactly one occurrence of:\n%s\nin:\n%s", before, text)
 		}
 		text = strings.Replace(text, before, after, 1)
 	}

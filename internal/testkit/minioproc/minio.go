@@ -28,7 +28,7 @@ func Start(tb testing.TB) string {
 	tb.Helper()
 	binary, err := findBinary()
 	if err != nil {
-		tb.Fatal(err)
+		testkit.Missing(tb, err)
 	}
 	address := "127.0.0.1:" + testkit.FreePort(tb)
 	home := tb.TempDir()
@@ -50,5 +50,5 @@ func findBinary() (string, error) {
 			return path, nil
 		}
 	}
-	return "", errors.New("MinIO is not installed: run scripts/deps minio")
+	return "", errors.New("MinIO is not installed; run `scripts/deps minio`")
 }

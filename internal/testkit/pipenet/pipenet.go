@@ -69,7 +69,7 @@ func Dial(_ context.Context, _, address string) (net.Conn, error) {
 	found, _ := listeners.Load(address)
 	l, ok := found.(*listener)
 	if !ok {
-		return nil, errors.New("no listener in memory has the address " + address)
+		return nil, errors.New("no in-memory listener at " + address)
 	}
 	client, server := net.Pipe()
 	select {

@@ -110,7 +110,7 @@ func (d *day) runPhase(name string, events func()) {
 		s.waitFor("the end of the phase", func() bool { return time.Since(began) >= shortestPhase })
 	})
 	for _, e := range d.engines {
-		d.t.Logf("%10s: %3d statements and %2d responses with 5xx so far", e.session.Client, e.statements, e.balancer.failures.Load())
+		d.t.Logf("%10s: %3d statements and %2d 5xx responses so far", e.session.Client, e.statements, e.balancer.failures.Load())
 	}
 }
 
@@ -122,12 +122,12 @@ var warningOrError = regexp.MustCompile(`(?m)^.*\b(WARN|ERROR)\b.*$`)
 func (d *day) checkNoErrors() {
 	for _, e := range d.engines {
 		if count := e.balancer.failures.Load(); count > 0 {
-			d.t.Errorf("without a fault, %s has got %d responses with 5xx", e.session.Client, count)
+			d.t.Errorf("%s received %d 5xx responses although no fault was injected", e.session.Client, count)
 		}
 	}
 	for name, log := range d.logs {
 		for _, line := range warningOrError.FindAllString(log.String(), 5) {
-			d.t.Errorf("without a fault, %s has logged: %s", name, line)
+			d.t.Errorf("%s logged this although no fault was injected: %s", name, line)
 		}
 	}
 }

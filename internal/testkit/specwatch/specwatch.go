@@ -112,9 +112,9 @@ func (t *transport) report(x exchange) {
 		t.reported[v] = true
 		switch n := len(t.reported); {
 		case n <= maxViolations:
-			t.t.Errorf("violation of the specification: %s %s: %s", x.request.Method, escapedPath(x.request), v)
+			t.t.Errorf("spec violation: %s %s: %s", x.request.Method, escapedPath(x.request), v)
 		case n == maxViolations+1:
-			t.t.Errorf("more than %d violations of the specification", maxViolations)
+			t.t.Errorf("more than %d spec violations", maxViolations)
 		}
 	}
 }

@@ -57,7 +57,7 @@ func withMySQLProtocol(k kind) *kind {
 	k.setDatabase = func(dsn, database string) (string, error) {
 		config, err := mysql.ParseDSN(dsn)
 		if err != nil {
-			return "", errors.New("not a DSN of go-sql-driver/mysql")
+			return "", errors.New("not a go-sql-driver/mysql DSN")
 		}
 		config.DBName = database
 		return config.FormatDSN(), nil

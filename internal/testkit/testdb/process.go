@@ -16,6 +16,8 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
+var errNotInstalled = errors.New("not installed")
+
 // find locates a binary in PATH or in its usual installation directories.
 func (k *kind) find(binary string) (string, error) {
 	if path, err := exec.LookPath(binary); err == nil {
@@ -29,8 +31,8 @@ func (k *kind) find(binary string) (string, error) {
 			}
 		}
 	}
-	return "", fmt.Errorf("this test needs %s, and its program %q was not found: "+
-		"run `make deps` or `%s`, or set %s", k.name, binary, k.setup, k.variable)
+	return "", fmt.Errorf("%s is %w (%s not found); run `make deps` or `%s`, or set %s",
+		k.name, errNotInstalled, binary, k.setup, k.variable)
 }
 
 // findSystemUser returns the credentials of the first of users that exists, because PostgreSQL and
@@ -50,7 +52,7 @@ func findSystemUser(users []string) (*syscall.Credential, error) {
 			return &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}, nil
 		}
 	}
-	return nil, fmt.Errorf("testdb: the tests run as root, and a database server cannot; none of the users %v exists", users)
+	return nil, fmt.Errorf("testdb: database servers cannot run as root, and none of the users %v exists", users)
 }
 
 // chown transfers a file or directory to the user that the server runs as.

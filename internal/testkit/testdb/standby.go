@@ -41,11 +41,11 @@ func (s *Server) Follow(tb testing.TB, primary *Server) {
 		tb.Fatal(err)
 	}
 	defer db.Close()
-	testkit.Wait(tb, "the standby to follow", func() bool {
+	testkit.Wait(tb, "the standby to start streaming", func() bool {
 		var state string
 		err := db.QueryRowContext(ctx, "SELECT state FROM pg_stat_replication WHERE sync_state = 'sync'").Scan(&state)
 		if err != nil && !errors.Is(err, sql.ErrNoRows) {
-			tb.Fatalf("testdb: the standby does not follow: %v", err)
+			tb.Fatalf("testdb: check the standby's replication state: %v", err)
 		}
 		return state == "streaming"
 	})

@@ -15,11 +15,12 @@
 // If the test process is killed, Linux kills the servers too, and the next run deletes their
 // directories.
 //
-// Under -short, which "make test" sets, tests that ask for MySQL, MariaDB or PgBouncer are skipped.
-// Make them subtests alongside the SQLite and PostgreSQL ones.
+// If [testkit.Short] is true, as it is for "make test" and a plain "go test", tests that ask for
+// MySQL, MariaDB or PgBouncer are skipped. Make them subtests alongside the SQLite and PostgreSQL
+// ones.
 //
-// If a binary is missing, the test fails with installation instructions. To use existing servers
-// instead of the shared ones, set ONCEBERG_TEST_POSTGRES to a postgres:// URL or
+// If a binary is missing, [testkit.Missing] ends the test with installation instructions. To use
+// existing servers instead of the shared ones, set ONCEBERG_TEST_POSTGRES to a postgres:// URL or
 // ONCEBERG_TEST_MYSQL to a go-sql-driver/mysql DSN. The user needs permission to create databases.
 // Benchmarks ignore both variables.
 package testdb
@@ -33,6 +34,8 @@ import (
 	"strconv"
 	"sync"
 	"testing"
+
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 // Runner runs the tests of a package and then stops the shared servers.
@@ -125,14 +128,12 @@ func (s *shared) get(tb testing.TB) *Server {
 			s.server.admin.SetMaxIdleConns(8)
 		}
 	})
-	if s.err != nil {
-		tb.Fatal(s.err)
-	}
+	checkStarted(tb, s.err)
 	return s.server
 }
 
 func (s *shared) stop() error {
-	s.once.Do(func() { s.err = errors.New("testdb: the tests have ended") })
+	s.once.Do(func() { s.err = errors.New("testdb: the tests have already finished") })
 	if s.server == nil {
 		return nil
 	}
@@ -162,9 +163,7 @@ func startForTest(tb testing.TB, k *kind) *Server {
 	tb.Helper()
 	k.skipIfShort(tb)
 	s, err := newServer(tb, k, false)
-	if err != nil {
-		tb.Fatal(err)
-	}
+	checkStarted(tb, err)
 	tb.Cleanup(func() {
 		if err := s.remove(); err != nil {
 			tb.Error(err)
@@ -173,10 +172,20 @@ func startForTest(tb testing.TB, k *kind) *Server {
 	return s
 }
 
-// skipIfShort skips the test under -short, unless the server is PostgreSQL.
+// checkStarted ends the test if newServer returned an error.
+func checkStarted(tb testing.TB, err error) {
+	tb.Helper()
+	if errors.Is(err, errNotInstalled) {
+		testkit.Missing(tb, err)
+	} else if err != nil {
+		tb.Fatal(err)
+	}
+}
+
+// skipIfShort skips the test if [testkit.Short] is true, unless the server is PostgreSQL.
 func (k *kind) skipIfShort(tb testing.TB) {
 	tb.Helper()
-	if testing.Short() && k != postgres {
-		tb.Skipf("the tests with %s run only without -short", k.name)
+	if k != postgres {
+		testkit.SkipIfShort(tb, fmt.Sprintf("needs %s (install it with `%s`)", k.name, k.setup))
 	}
 }

@@ -4,10 +4,13 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -59,7 +62,7 @@ func TestMySQLIsTheSelectedProduct(t *testing.T) {
 	}
 	t.Log(version)
 	if !strings.Contains(strings.ToLower(version), want) || server.IsMariaDB(t) != (want == "mariadb") {
-		t.Errorf("the server has the version %s, want %s", version, want)
+		t.Errorf("server version = %s, want %s", version, want)
 	}
 }
 
@@ -93,7 +96,7 @@ func TestDataSurvivesStopAndKill(t *testing.T) {
 				end(t)
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 				if err := open(t, dsn).PingContext(ctx); err == nil {
-					t.Errorf("the server responds after %s", call)
+					t.Errorf("the server still responds after %s", call)
 				}
 				cancel()
 				server.Start(t)
@@ -136,7 +139,7 @@ func TestProxy(t *testing.T) {
 
 			proxy.Cut()
 			if err := db.PingContext(t.Context()); err == nil {
-				t.Error("Ping succeeds after Cut")
+				t.Error("Ping succeeded after Cut, want an error")
 			}
 			proxy.Restore()
 			if err := db.PingContext(t.Context()); err != nil {
@@ -146,7 +149,7 @@ func TestProxy(t *testing.T) {
 	}
 }
 
-func TestRemoveOldFolders(t *testing.T) {
+func TestRemoveStaleDirs(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	old := filepath.Join(os.TempDir(), "onceberg-testdb-2147483646-x") // larger than any process ID
 	used := filepath.Join(os.TempDir(), "onceberg-testdb-1-x")
@@ -155,12 +158,12 @@ func TestRemoveOldFolders(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	testdb.RemoveOldFolders()
+	testdb.RemoveStaleDirs()
 	if _, err := os.Stat(old); !os.IsNotExist(err) {
-		t.Errorf("the folder of a process that has ended: %v", err)
+		t.Errorf("Stat of an exited process's directory = %v, want it removed", err)
 	}
 	if _, err := os.Stat(used); err != nil {
-		t.Errorf("the folder of a running process: %v", err)
+		t.Errorf("Stat of a running process's directory = %v, want it kept", err)
 	}
 }
 
@@ -169,8 +172,34 @@ func TestMissingProgram(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			err := testdb.ErrMissingProgram(get.shared(t))
 			if err == nil || !regexp.MustCompile("make deps.*(apt-get install|scripts/deps mysql)").MatchString(err.Error()) {
-				t.Errorf("the error does not explain the installation: %v", err)
+				t.Errorf("the error lacks installation instructions: %v", err)
 			}
 		})
+	}
+}
+
+// fatalRecorder records the message of Fatal, and ends the goroutine without failing the test.
+type fatalRecorder struct {
+	testing.TB
+	message string
+}
+
+func (r *fatalRecorder) Fatal(args ...any) {
+	r.message = fmt.Sprint(args...)
+	runtime.Goexit()
+}
+
+func (r *fatalRecorder) Skip(...any) { runtime.Goexit() }
+
+// "make test" passes -short, and must still fail without PostgreSQL.
+func TestFullRunRequiresPostgres(t *testing.T) {
+	t.Setenv("ONCEBERG_TEST_FULL", "1")
+	testdb.HidePostgres(t)
+	recorder := &fatalRecorder{TB: t}
+	var wg sync.WaitGroup
+	wg.Go(func() { testdb.NewPostgres(recorder) })
+	wg.Wait()
+	if want := "apt-get install postgresql"; !strings.Contains(recorder.message, want) {
+		t.Errorf("NewPostgres failed with %q, want a failure that mentions %q", recorder.message, want)
 	}
 }

@@ -66,7 +66,7 @@ func (p *Process) WaitUntil(ctx context.Context, ready func() bool) error {
 		return fmt.Errorf("%s is not ready: %w", p.cmd.Path, err)
 	}
 	if p.exited() {
-		return fmt.Errorf("%s ended before it was ready: %v", p.cmd.Path, p.cmd.ProcessState)
+		return fmt.Errorf("%s exited before it was ready: %v", p.cmd.Path, p.cmd.ProcessState)
 	}
 	return nil
 }
@@ -133,7 +133,7 @@ func (p *Process) Kill() error {
 	if status, _ := p.cmd.ProcessState.Sys().(syscall.WaitStatus); status.Signal() == syscall.SIGKILL || p.stopped.Load() {
 		return nil
 	}
-	return fmt.Errorf("%s ended before it was killed: %v", p.cmd.Path, p.cmd.ProcessState)
+	return fmt.Errorf("%s exited before it was killed: %v", p.cmd.Path, p.cmd.ProcessState)
 }
 
 // Signal sends sig to the process. It does nothing if the process has exited.

@@ -18,6 +18,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(testproc.Main(m)) }
 
 func TestProcess(t *testing.T) {
 	t.Parallel()
+	testkit.Need(t, "sh")
 	for name, test := range map[string]struct {
 		script string
 		kill   bool
@@ -36,7 +37,7 @@ func TestProcess(t *testing.T) {
 			testkit.Wait(t, "the output", func() bool { return strings.Contains(p.Log.String(), "here\n") })
 			if !test.kill {
 				if _, err := p.WaitForURL(t.Context()); err == nil || (p.Err() == nil) != (name == "finished") {
-					t.Errorf("WaitForURL returns %v, and Err %v", err, p.Err())
+					t.Errorf("WaitForURL() = %v, Err() = %v", err, p.Err())
 				}
 			}
 			err = p.Kill()
@@ -44,10 +45,10 @@ func TestProcess(t *testing.T) {
 				t.Errorf("error %v, want %q", err, test.want)
 			}
 			if second := p.Kill(); (second == nil) != (err == nil) {
-				t.Errorf("the second Kill returns %v", second)
+				t.Errorf("second Kill() = %v, want the same outcome as the first", second)
 			}
 			if err := p.Signal(9); err != nil {
-				t.Errorf("Signal after the end: %v", err)
+				t.Errorf("Signal() after exit = %v, want nil", err)
 			}
 			if text := p.Log.Take(); strings.Contains(test.script, "trouble") != strings.Contains(text, "trouble\n") || p.Log.String() != "" {
 				t.Errorf("the log is %q, then %q", text, p.Log.String())
@@ -59,8 +60,9 @@ func TestProcess(t *testing.T) {
 // Serve ignores the standard error, and waits for the whole URL. A stopped server is no failure.
 func TestServe(t *testing.T) {
 	t.Parallel()
+	testkit.Need(t, "sh")
 	url, p := testproc.Serve(t, exec.Command("sh", "-c", "echo http://127.0.0.1:1 >&2; printf 'on http://127.0.0.1:2'; sleep 0.1; echo 3; exec sleep 3600"))
 	if err := p.Stop(syscall.SIGTERM); url != "http://127.0.0.1:23" || err != nil {
-		t.Errorf("%s, %v", url, err)
+		t.Errorf("Serve() = %s, Stop() = %v; want http://127.0.0.1:23, nil", url, err)
 	}
 }

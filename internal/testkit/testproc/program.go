@@ -11,6 +11,8 @@ import (
 	"slices"
 	"sync"
 	"testing"
+
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 // Program returns a function that builds cmd/<command> on first use and returns the binary's path.
@@ -36,6 +38,7 @@ func Program(command string, flags ...string) func(testing.TB) (path string) {
 	})
 	return func(tb testing.TB) string {
 		tb.Helper()
+		testkit.Need(tb, "cp")
 		path, err := buildOnce()
 		if err != nil {
 			tb.Fatal(err)
@@ -48,6 +51,7 @@ func Program(command string, flags ...string) func(testing.TB) (path string) {
 // dir, which may belong to another module.
 func Build(tb testing.TB, dir, pkg string) (path string) {
 	tb.Helper()
+	testkit.Need(tb, "cp")
 	path = filepath.Join(tb.TempDir(), "program")
 	cmd := buildCommand(path, pkg)
 	cmd.Dir = dir

@@ -21,7 +21,7 @@ func TestProgram(t *testing.T) {
 	t.Parallel()
 	path := gen(t)
 	if out, err := exec.Command(path, "--help").CombinedOutput(); err != nil || !strings.Contains(string(out), "generate") {
-		t.Errorf("%v\n%s", err, out)
+		t.Errorf("--help: got error %v and this output, want the usage:\n%s", err, out)
 	}
 	before, err := os.Stat(path)
 	if err != nil {
@@ -33,7 +33,7 @@ func TestProgram(t *testing.T) {
 	}
 	failed := &fatalRecorder{TB: t}
 	if unknown(failed); !strings.Contains(failed.message, "no-such-command") {
-		t.Errorf("an unknown command: %q", failed.message)
+		t.Errorf("building an unknown command failed with %q", failed.message)
 	}
 }
 

@@ -61,7 +61,7 @@ func (c *Catalog) StartGateway(fault Fault, commit int64, first, second string) 
 	c.t.Cleanup(func() {
 		server.Close()
 		if commits.Load() < commit || c.afterWrite.Load() != nil {
-			c.t.Error("no commit has had the gateway's fault")
+			c.t.Error("no commit triggered the gateway's fault")
 		}
 	})
 	return server.URL

@@ -25,7 +25,7 @@ func Path(t testing.TB, name string) string {
 	t.Helper()
 	dir := os.Getenv("ONCEBERG_SPEC_DIR")
 	if dir == "" {
-		t.Fatal("set ONCEBERG_SPEC_DIR to the folder with the public specs; see spec/README.md")
+		t.Fatal("set ONCEBERG_SPEC_DIR to the directory containing the public specs; see spec/README.md")
 	}
 	return filepath.Join(dir, name)
 }
@@ -57,7 +57,7 @@ func Find(t testing.TB, subdir string) []string {
 		t.Fatalf("find specs in %s: %v", Path(t, subdir), err)
 	}
 	if len(names) == 0 {
-		t.Fatalf("%s has no specs", Path(t, subdir))
+		t.Fatalf("no specs found in %s", Path(t, subdir))
 	}
 	return names
 }

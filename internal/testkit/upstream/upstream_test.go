@@ -40,7 +40,7 @@ func TestMissingSpecsFailTheTest(t *testing.T) {
 			}()
 			<-done
 			if !r.failed {
-				t.Errorf("%s passes with the folder %q", name, dir)
+				t.Errorf("%s passed with directory %q, want a failure", name, dir)
 			}
 		}
 	}

@@ -85,10 +85,10 @@ func TestJUnitOfPytest(t *testing.T) {
 func TestJUnitRefuses(t *testing.T) {
 	t.Parallel()
 	if _, err := report.JUnit(strings.NewReader(`<testsuite tests="0"></testsuite>`)); !errors.Is(err, report.ErrNoTests) {
-		t.Errorf("a suite without tests: %v", err)
+		t.Errorf("empty suite: got error %v, want ErrNoTests", err)
 	}
 	if tests, err := report.JUnit(strings.NewReader(launcher[:len(launcher)/2])); err == nil {
-		t.Errorf("half a report was read as %v", tests)
+		t.Errorf("a truncated report parsed as %v, want an error", tests)
 	}
 }
 
