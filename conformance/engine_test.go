@@ -25,6 +25,7 @@ import (
 	"github.com/onceberg/onceberg/conformance"
 	"github.com/onceberg/onceberg/conformance/internal/enginerun"
 	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 // fakeEngine writes and reads one table. Its behaviour field selects how it reacts to a lost
@@ -98,6 +99,7 @@ func startFakeEngine(t *testing.T, behaviour string) (script string, timeOut fun
 // openPipe creates a named pipe, and keeps both of its ends open until the test ends.
 func openPipe(t *testing.T, name string) *os.File {
 	t.Helper()
+	testkit.Need(t, "mkfifo")
 	if output, err := exec.CommandContext(t.Context(), "mkfifo", name).CombinedOutput(); err != nil {
 		t.Fatalf("mkfifo: %v: %s", err, output)
 	}
@@ -275,6 +277,7 @@ func (e fakeEngine) countRows(w io.Writer) error {
 // specifies. script is the write command, in which APPEND runs the engine.
 func runFakeEngine(t *testing.T, behaviour, script string) (*conformance.EngineReport, error) {
 	t.Helper()
+	testkit.Need(t, "sh")
 	definitions, timeOut := startFakeEngine(t, behaviour)
 	delay := 2 * time.Minute // it ends when the engine disconnects
 	if behaviour == "no timeout" {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/onceberg/onceberg/generator"
 	"github.com/onceberg/onceberg/generator/plan"
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 const specForSpellings = `
@@ -60,7 +61,7 @@ func TestHeavySpellings(t *testing.T) {
 		`{allOf: [{type: integer}, {nullable: true}]}`,
 	}}
 	for name, jsonType := range map[string]string{"Person": "object", "Maybe": "object", "State": "string", "Count": "integer", "Names": "array", "Either": ""} {
-		if testing.Short() && name != "Person" {
+		if testkit.Short() && name != "Person" {
 			continue
 		}
 		described := []string{

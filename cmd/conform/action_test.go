@@ -12,10 +12,13 @@ import (
 	"testing"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 // TestHeavyAction builds a release, and runs the steps of the GitHub Action with it.
 func TestHeavyAction(t *testing.T) {
+	testkit.Need(t, "bash", "curl")
 	t.Parallel()
 	text, err := os.ReadFile("../../deploy/conform/action.yml")
 	if err != nil {
@@ -47,7 +50,7 @@ func TestHeavyAction(t *testing.T) {
 	}
 	release, program := filepath.Join(releases, "download", "v1.2.3"), "conform_"+runtime.GOOS+"_"+runtime.GOARCH
 	build := "../../scripts/dist v1.2.3 " + release
-	if testing.Short() { // the settings of scripts/dist need a second compilation of all packages
+	if testkit.Short() { // the settings of scripts/dist need a second compilation of all packages
 		build = fmt.Sprintf(`mkdir -p %[1]s && go build -ldflags='-s -X main.release=v1.2.3' -o %[1]s/%[2]s . &&
 			cd %[1]s && { sha256sum %[2]s || shasum -a 256 %[2]s; } >SHA256SUMS`, release, program)
 	}

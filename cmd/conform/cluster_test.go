@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 func TestClusterArguments(t *testing.T) {
@@ -19,6 +21,7 @@ func TestClusterArguments(t *testing.T) {
 // The command gets its node, and its failure makes the run inconclusive.
 func TestRestartCommand(t *testing.T) {
 	t.Parallel()
+	testkit.Need(t, "sh")
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "{}") }))
 	defer server.Close()
 	expectRun(t, 2, "1="+server.URL, "cluster", server.URL, "--only", "server/history", "--duplicates", "2",

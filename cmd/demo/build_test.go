@@ -7,6 +7,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 // stubGo stands in for the go command. Its background build starts a child that holds the pipe
@@ -24,6 +26,7 @@ esac
 `
 
 func TestFailedBuildStopsBackgroundCompilers(t *testing.T) {
+	testkit.Need(t, "sh")
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "go"), []byte(stubGo), 0o700); err != nil {
 		t.Fatal(err)

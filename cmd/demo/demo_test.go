@@ -9,10 +9,13 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 // TestDemo runs the demo as "make demo" does.
 func TestDemo(t *testing.T) {
+	testkit.Need(t, "cp")
 	temporary := t.TempDir()
 	t.Setenv("TMPDIR", temporary)
 	var out strings.Builder

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
@@ -33,7 +34,7 @@ func newStubsModule(t *testing.T) string {
 // vetAndTest checks all packages of a module. It links a binary for each, so short runs omit it.
 func vetAndTest(t *testing.T, module string) {
 	t.Helper()
-	if !testing.Short() {
+	if !testkit.Short() {
 		runGo(t, module, "vet", "./...")
 		runGo(t, module, "test", "-vet=off", "./...")
 	}

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 func TestStubsFirstAndLaterRuns(t *testing.T) {
@@ -188,9 +190,7 @@ func TestStubsErrorsWriteNothing(t *testing.T) {
 
 // TestStubsServeIceberg runs the emitted test and testdata/stubs on every router and model version.
 func TestStubsServeIceberg(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles Iceberg's API six times")
-	}
+	testkit.SkipIfShort(t, "compiles Iceberg's API six times")
 	t.Parallel()
 	module := newStubsModule(t)
 	for _, router := range stubRouters {
@@ -234,9 +234,7 @@ func (p *stubsProject) addBehaviorTests(names ...string) {
 
 // TestStubsForGoldenCases rotates through the routers and model versions.
 func TestStubsForGoldenCases(t *testing.T) {
-	if testing.Short() {
-		t.Skip("links a test for each case")
-	}
+	testkit.SkipIfShort(t, "links a test for each case")
 	t.Parallel()
 	specs, err := filepath.Glob("../../tests/golden/cases/*/openapi.*")
 	if err != nil || len(specs) == 0 {

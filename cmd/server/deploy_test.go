@@ -15,6 +15,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/onceberg/onceberg/cmd/server/settings"
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 // composeFile declares the keys that deploy/compose.yaml uses. Any other key is an error.
@@ -257,6 +258,8 @@ func TestImage(t *testing.T) {
 // library.
 func TestImageIsBuilt(t *testing.T) {
 	t.Parallel()
+	testkit.SkipIfShort(t, "recompiles the server with the Dockerfile's settings")
+	testkit.Need(t, "sh")
 	dir := t.TempDir()
 	for _, line := range readDockerfile(t)["RUN"] {
 		if !strings.Contains(line, "go build") {

@@ -15,6 +15,7 @@ import (
 	"github.com/uptrace/bun"
 
 	"github.com/onceberg/onceberg/conformance"
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
 )
 
@@ -143,7 +144,7 @@ func TestConformance(t *testing.T) {
 	target := conformance.Target{URL: listener.URL + "/api", Token: tokenOf(t, "ana"), SecondToken: tokenOf(t, "ben")}
 	t.Run("keys", func(t *testing.T) {
 		options := conformance.Options{Strict: true, Pause: time.Millisecond}
-		if testing.Short() {
+		if testkit.Short() {
 			options.Only = []string{"server", "*Namespace", "*Table", "*/replay", "*/undone", "*/concurrent", "*/refusal", "*/authorization", "*/other-principal"}
 		}
 		conformance.Test(t, target, options)
@@ -152,7 +153,7 @@ func TestConformance(t *testing.T) {
 		options := conformance.Options{Strict: true}
 		repeatsOthers := regexp.MustCompile(`^(v\d|omit|values|sequence)-|^sample`)
 		for _, c := range conformance.CatalogCases() {
-			if !testing.Short() || !repeatsOthers.MatchString(c.ID) {
+			if !testkit.Short() || !repeatsOthers.MatchString(c.ID) {
 				options.Only = append(options.Only, c.Operation+"/"+c.ID)
 			}
 		}

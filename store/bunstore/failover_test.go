@@ -16,9 +16,7 @@ import (
 // startWithStandby starts a PostgreSQL server and its synchronous standby.
 func startWithStandby(t *testing.T) (primary, standby *testdb.Server) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("-short: the test needs two servers of its own")
-	}
+	testkit.SkipIfShort(t, "needs two dedicated servers")
 	primary, standby = testdb.NewPostgres(t), testdb.NewPostgres(t)
 	standby.Follow(t, primary)
 	return primary, standby

@@ -16,6 +16,7 @@ import (
 	"github.com/uptrace/bun"
 	"go.uber.org/goleak"
 
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
 	"github.com/onceberg/onceberg/store"
 	"github.com/onceberg/onceberg/store/sqlstore"
@@ -74,8 +75,8 @@ func onEachOf(t *testing.T, databases []database, test func(t *testing.T, d data
 	t.Parallel()
 	for _, d := range databases {
 		t.Run(d.name, func(t *testing.T) {
-			if testing.Short() && d.name != "postgres" && d.name != "sqlite" {
-				t.Skip("-short runs only on PostgreSQL and SQLite, with their default drivers")
+			if d.name != "postgres" && d.name != "sqlite" {
+				testkit.SkipIfShort(t, "needs another driver or database (install them with `make deps`)")
 			}
 			t.Parallel()
 			test(t, d)

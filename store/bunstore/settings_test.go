@@ -146,9 +146,7 @@ func TestHostileDefaults(t *testing.T) {
 }
 
 func runSuite(t *testing.T, d database) {
-	if testing.Short() {
-		t.Skip("-short: the suite has run with the usual defaults")
-	}
+	testkit.SkipIfShort(t, "repeats the store suite with other settings")
 	storetest.Run(t, d.instance)
 	storetest.RunTransactional(t, d.instance)
 }

@@ -75,9 +75,7 @@ const (
 // A commit that waits for the standby outlives its connection, and still counts against the pool.
 func TestAbandonedCommitsCountAgainstPool(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("-short: the test needs a server of its own")
-	}
+	testkit.SkipIfShort(t, "needs a dedicated server")
 	server := testdb.NewPostgres(t)
 	teamPool := databases[0]
 	teamPool.name = "team"

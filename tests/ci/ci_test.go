@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 const root = "../.."
@@ -23,6 +25,7 @@ type checkout struct {
 
 func newCheckout(t *testing.T, scripts ...string) *checkout {
 	t.Helper()
+	testkit.Need(t, "bash", "curl")
 	c := &checkout{t: t, dir: t.TempDir()}
 	c.env = []string{"PATH=" + filepath.Join(c.dir, "bin") + ":" + os.Getenv("PATH")}
 	for _, name := range scripts {

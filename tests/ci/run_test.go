@@ -80,3 +80,14 @@ func TestStrictRunPassesWhenEveryStepRuns(t *testing.T) {
 	c.run("ONCEBERG_SPEC_DIR=specs .ci/run --strict library install", 0,
 		"make corpus", "make compat-generated", "-db http://127.0.0.1:", "GREEN")
 }
+
+// Without the variable, CI would pass while skipping tests.
+func TestMakeAndCIRequestFullRun(t *testing.T) {
+	testkit.Need(t, "make")
+	c := newCheckout(t, ".ci/run", "Makefile", "scripts/aliases.mk")
+	c.stub("scripts/fuzz", `echo "full=$ONCEBERG_TEST_FULL"`)
+	c.run("make fuzz", 0, "full=1")
+
+	c.stub("bin/make", "scripts/fuzz")
+	c.run(".ci/run fuzz", 0, "full=1")
+}

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/mod/modfile"
 
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/imports"
 )
 
@@ -74,7 +75,7 @@ func TestDependencies(t *testing.T) {
 	}
 	var patterns []string
 	for _, test := range tests {
-		if !testing.Short() || !strings.HasPrefix(test.packages, "cmd/server") {
+		if !testkit.Short() || !strings.HasPrefix(test.packages, "cmd/server") {
 			patterns = append(patterns, module+"/"+test.packages)
 		}
 	}
@@ -157,7 +158,5 @@ func dependenciesByPattern(t *testing.T, patterns []string) map[string]map[strin
 // modules.
 func needServerModules(t *testing.T) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("the tests that need the modules of the catalog server run only without -short")
-	}
+	testkit.SkipIfShort(t, "downloads the catalog server's modules")
 }

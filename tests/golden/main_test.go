@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"go.uber.org/goleak"
+
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 // TestMain lowers the default number of random values per schema, because there are hundreds of
@@ -24,7 +26,7 @@ func TestMain(m *testing.M) {
 // inputs returns how many of n random inputs to try. Each input has to be compiled, so -short runs
 // try a fifth; the library CI job tries them all.
 func inputs(n int) int {
-	if testing.Short() {
+	if testkit.Short() {
 		return (n + 4) / 5
 	}
 	return n

@@ -18,6 +18,7 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 
 	// Generated code uses the runtime, so a change there must invalidate the cached test results.
+	"github.com/onceberg/onceberg/internal/testkit"
 	_ "github.com/onceberg/onceberg/runtime"
 )
 
@@ -91,6 +92,7 @@ func (m *module) generate(t testing.TB, pkg string, spec []byte, c generator.Con
 // build", that caches the linked binary; "-exec cp" copies the binary instead of running it.
 func (m *module) build(t testing.TB, pkg string) string {
 	t.Helper()
+	testkit.Need(t, "cp")
 	program := m.path("program.bin")
 	m.runGo(t, "run", "-exec", "cp", pkg, program)
 	return program
@@ -100,7 +102,7 @@ func (m *module) build(t testing.TB, pkg string) string {
 // dependency, including the standard library.
 func (m *module) vet(t testing.TB) {
 	t.Helper()
-	if !testing.Short() {
+	if !testkit.Short() {
 		m.runGo(t, "vet", "./...")
 	}
 }

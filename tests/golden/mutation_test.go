@@ -9,6 +9,7 @@ import (
 
 	"github.com/onceberg/onceberg/generator"
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 var (
@@ -55,7 +56,7 @@ func TestHeavyMutations(t *testing.T) {
 		return
 	}
 	m.vet(t)
-	if testing.Short() { // without go vet, the compiler must check the types
+	if testkit.Short() { // without go vet, the compiler must check the types
 		m.runGo(t, "build", "./...")
 	}
 }

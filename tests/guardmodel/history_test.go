@@ -21,7 +21,7 @@ import (
 var histories = flag.Int("histories", 0, "the number of histories for each store and mode (default 8, or 2 with -short)")
 
 func historyCount() int {
-	if testing.Short() {
+	if testkit.Short() {
 		return cmp.Or(*histories, 2)
 	}
 	return cmp.Or(*histories, 8)

@@ -56,13 +56,16 @@
 //
 // # Selections
 //
-//	go test ./tests/matrix -v -short         # the selection of make test, with counts
+//	go test ./tests/matrix -v                # the selection of make test, with counts
 //	go test ./tests/matrix -v -scale 0.2     # the selection of the core job
-//	go test ./tests/matrix -v                # the default selection
+//	go test ./tests/matrix -v -scale 1       # the default selection
 //	go test ./tests/matrix -v -scale 10      # ten times as many cells
 //	go test ./tests/matrix -v -all -timeout 8h
 //	go test ./tests/matrix -run TestMatrix -parts transaction,purge,missing,rollout
 //	go test ./tests/matrix -v -steps -cells '^echo4/defaults/router-stock/append/duckdb/lost-after/nothing$'
+//
+// With ONCEBERG_TEST_FULL=1 or any of this package's flags, the test starts from the default
+// selection instead of a sample, unless -short is set.
 //
 // The default selection runs every combination of operation, client, fault and event once on
 // Protect or generated handlers, and a tenth of them on the other entry points. It does this once

@@ -12,6 +12,8 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
+
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 var (
@@ -74,7 +76,7 @@ func TestMatrix(t *testing.T) {
 	}
 	var rows []row
 	rows, counts.total = selectRows(pattern, selectedShare())
-	if testing.Short() && !*runAll && *onlyCells == "" {
+	if testkit.Short() && !*runAll && *onlyCells == "" {
 		rows = sampleRows(rows)
 	}
 	checkWitnesses(t)

@@ -101,7 +101,7 @@ func selectedShare() float64 {
 	switch {
 	case testkit.HasRaceDetector():
 		return *scale * raceShare
-	case testing.Short():
+	case testkit.Short():
 		return *scale * shortShare
 	}
 	return *scale

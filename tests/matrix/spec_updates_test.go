@@ -34,7 +34,7 @@ func TestRenamedAndMovedToV2(t *testing.T) {
 	v1 := newSpec(t, "/v1", string(spec.Document()), generator.Config{Also: []string{"createView"}})
 	v2 := newSpec(t, "/v2", movedToV2(), generator.Config{Also: []string{"createView" + renamedSuffix}})
 	rows, _ := selectRows(nil, v2Share*selectedShare())
-	if testing.Short() || testkit.HasRaceDetector() {
+	if testkit.Short() || testkit.HasRaceDetector() {
 		rows = sampleRows(rows)
 	}
 	var cells atomic.Int64

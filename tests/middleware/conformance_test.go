@@ -15,14 +15,13 @@ import (
 
 	"github.com/onceberg/onceberg/conformance"
 	catalog "github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/runtime"
 )
 
 // TestConformance runs the suite on a plain net/http server, below a base path and with a prefix of several segments.
 func TestConformance(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it runs the whole conformance suite")
-	}
+	testkit.SkipIfShort(t, "runs the whole conformance suite")
 	t.Parallel()
 	guard, handler := newGuard(t, runtime.Config{}), newPlainServer()
 	handler = runtime.Middleware(guard, catalog.Operations)(handler)

@@ -22,6 +22,7 @@ import (
 	echo5 "github.com/labstack/echo/v5"
 
 	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/codec"
 	"github.com/onceberg/onceberg/runtime/echov4"
@@ -32,9 +33,7 @@ import (
 // TestApplicationRoutesAreUnaffected sends the same requests to an application with and without each
 // entry point, and compares what its client, its middleware and its disk see.
 func TestApplicationRoutesAreUnaffected(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it starts 900 servers")
-	}
+	testkit.SkipIfShort(t, "starts 900 servers")
 	t.Parallel()
 	t.Run("echo4", func(t *testing.T) { compareEntryPoints(t, ownEcho4, entryPoints4) })
 	t.Run("echo5", func(t *testing.T) { compareEntryPoints(t, ownEcho5, entryPoints5) })

@@ -138,7 +138,7 @@ func TestRandomPaths(t *testing.T) {
 	t.Parallel()
 	served, excused := 0, 0
 	specs := *specCount
-	if testing.Short() || testkit.HasRaceDetector() { // the core job also runs all of them
+	if testkit.Short() || testkit.HasRaceDetector() { // the core job also runs all of them
 		specs /= 10
 	}
 	for seed := range uint64(specs) {

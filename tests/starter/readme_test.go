@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/conformance"
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/imports"
 	"github.com/onceberg/onceberg/internal/testkit/manual"
 	"github.com/onceberg/onceberg/internal/testkit/plaincatalog"
@@ -39,6 +40,7 @@ var buildConform = testproc.Program("conform")
 
 // TestReadmeGeneratedServer follows the README in an empty directory.
 func TestReadmeGeneratedServer(t *testing.T) {
+	testkit.Need(t, "curl")
 	t.Parallel()
 	blocks := generateServer.blocks(t, 7)
 	spec, commands := blocks[0], blocks[1]
@@ -206,7 +208,7 @@ func followConformanceRun(t *testing.T, url string) {
 		return execute(t, ".", "sh", "-c", replaceOnce(t, script, readmeURL, arguments), buildConform(t))
 	}
 	arguments := url
-	if testing.Short() {
+	if testkit.Short() {
 		arguments += " --only 'createNamespace/*'" // the tests of examples/catalog cover the other operations
 		verdict = "The server passes the selected cases.\n"
 	}

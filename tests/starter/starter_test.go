@@ -22,6 +22,7 @@ import (
 	"github.com/onceberg/onceberg/client/clienttest"
 	"github.com/onceberg/onceberg/conformance"
 	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/imports"
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 	"github.com/onceberg/onceberg/store/sqlstore"
@@ -41,15 +42,15 @@ func TestHeavyInit(t *testing.T) {
 	t.Parallel()
 	for _, router := range []string{"http", "echo5"} {
 		t.Run(router, func(t *testing.T) {
-			if testing.Short() && router != "http" {
-				t.Skip("the other routers are tried only without -short")
+			if router != "http" {
+				testkit.SkipIfShort(t, "builds another starter server")
 			}
 			t.Parallel()
 			dir, data := filepath.Join(testproc.StableDir(t), "team", "server"), t.TempDir()
 			execute(t, root, buildGen(t), "init", "--dir", dir, "--router", router)
 			url := serveUntilInterrupt(t, buildProject(t, dir), data)
 			checkStarter(t, dir, url, data)
-			if !testing.Short() {
+			if !testkit.Short() {
 				conformance.Test(t, conformance.Target{URL: url}, conformance.Options{Strict: true, Pause: time.Millisecond})
 			}
 		})
@@ -192,6 +193,7 @@ func checkConfig(t *testing.T, url string) {
 // execute runs a command in folder with GOWORK=off, and returns its standard output.
 func execute(t *testing.T, dir, name string, args ...string) string {
 	t.Helper()
+	testkit.Need(t, name)
 	cmd := exec.CommandContext(t.Context(), name, args...)
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "GOWORK=off")
@@ -205,6 +207,7 @@ const quickBuild = "-gcflags=./...=-dwarf=false -N -l"
 // buildProject is like testproc.Build for the main package in dir, but uses quickBuild.
 func buildProject(t *testing.T, dir string) (binary string) {
 	t.Helper()
+	testkit.Need(t, "cp")
 	binary = filepath.Join(t.TempDir(), "server")
 	execute(t, dir, "go", "run", "-exec", "cp", quickBuild, ".", binary)
 	return binary

@@ -6,15 +6,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/manual"
 )
 
 // TestStubsPage follows the manual from an empty directory to a server that passes conform, and
 // then through a spec update.
 func TestStubsPage(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds a server and its tests twice")
-	}
+	testkit.SkipIfShort(t, "builds a server and its tests twice")
 	t.Parallel()
 	checkout, err := filepath.Abs(root)
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/onceberg/onceberg/conformance"
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
@@ -15,9 +16,7 @@ import (
 // The catalog suite includes mutations that write nothing, such as staged creations and commits
 // without updates.
 func TestExamplesUseTheirTransactions(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it runs the catalog suite on two servers")
-	}
+	testkit.SkipIfShort(t, "runs the catalog suite on two servers")
 	t.Parallel()
 	var options conformance.Options
 	isVariant := regexp.MustCompile(`^(v\d|values|sequence)-|^sample`)

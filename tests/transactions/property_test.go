@@ -7,6 +7,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
 )
 
@@ -22,7 +23,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(testdb.Main(m)) }
 
 func TestGeneratedHandlers(t *testing.T) {
 	count := *handlerCount
-	if testing.Short() {
+	if testkit.Short() {
 		count /= 6
 	}
 	for i, on := range targets() {

@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog"
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 // model is a reference implementation of namespaces to compare the catalog with. It maps each name,
@@ -82,6 +83,7 @@ var (
 
 func TestNamespacesAgainstModel(t *testing.T) {
 	t.Parallel()
+	testkit.SkipIfShort(t, "commits thousands of random changes to disk")
 	s := start(t, catalog.Config{})
 	rapid.Check(t, func(rt *rapid.T) {
 		s := s

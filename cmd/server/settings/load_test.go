@@ -313,7 +313,7 @@ func TestValidSettings(t *testing.T) {
 		"number as text":    {file: "idempotency:\n  max-entries: '7'\n"},
 		"dots for levels":   {file: "idempotency.sql:\n  max-pool-size: 3\n"},
 		"variables of pods": {environ: []string{"ONCEBERG_SERVICE_HOST=10.0.0.1", "ONCEBERG_SERVICE_PORT_HTTP=8181", "ONCEBERG_PORT=tcp://10.0.0.1:8181", "ONCEBERG_PORT_8181_TCP_ADDR=10.0.0.1", "ONCEBERG_DB_SERVICE_PORT=1"}},
-		"variables of CI":   {environ: []string{"ONCEBERG_TEST_POSTGRES=postgres://x"}},
+		"variables of CI":   {environ: []string{"ONCEBERG_TEST_POSTGRES=postgres://x", "ONCEBERG_TEST_FULL=1"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/cmd/server/servertest"
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
@@ -37,6 +38,7 @@ var stricter = regexp.MustCompile(strings.Join([]string{
 }, "|"))
 
 func TestStarterAcceptsWhatServerAccepts(t *testing.T) {
+	testkit.SkipIfShort(t, "sends every variation of each request to two servers")
 	binary := testproc.Build(t, "../../../..", "./examples/catalog")
 	starter, _ := testproc.Serve(t, exec.Command(binary, "-listen=127.0.0.1:0", "-folder", t.TempDir()))
 	server := servertest.Start(t).URL

@@ -47,6 +47,7 @@ func deployServer(flags ...string) deployer {
 
 // deployStarter adds a user through an overlay, because the starter defines its users in code.
 func deployStarter(t *testing.T, dsn string) deployed {
+	testkit.Need(t, "cp")
 	source, err := filepath.Abs("../../../../examples/catalog")
 	if err != nil {
 		t.Fatal(err)

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
@@ -40,6 +41,7 @@ type server struct {
 // startServer starts a server that is killed when the test ends.
 func startServer(t *testing.T, a attack) *server {
 	t.Helper()
+	testkit.Need(t, "sh")
 	dir := t.TempDir()
 	args := append([]string{"serve", "--listen", "127.0.0.1:0", "--data-folder", dir + "/data"}, a.settings...)
 	if a.authorization {

@@ -18,6 +18,7 @@ import (
 // cases must fail.
 func TestCluster(t *testing.T) {
 	t.Parallel()
+	testkit.SkipIfShort(t, "runs whole conformance suites")
 	for m, test := range map[mode]struct {
 		only string
 		want conformance.Status

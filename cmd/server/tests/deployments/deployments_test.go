@@ -17,6 +17,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/onceberg/onceberg/conformance"
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
@@ -52,6 +53,7 @@ func mariadb(t *testing.T) string  { return testdb.MariaDB(t).Database(t) }
 // that the suite cannot run against any server.
 func TestDeployments(t *testing.T) {
 	t.Parallel()
+	testkit.SkipIfShort(t, "runs whole conformance suites")
 	for name, d := range map[string]deployment{
 		"sqlite, in memory":                      {sqlite, inMemory, 1},
 		"sqlite, transactional":                  {sqlite, transactional, 1},
@@ -111,6 +113,7 @@ func selectCases(deployment string) []string {
 // reach different ones.
 func TestCatalog(t *testing.T) {
 	t.Parallel()
+	testkit.SkipIfShort(t, "runs whole conformance suites")
 	for name, d := range map[string]deployment{
 		"sqlite": {sqlite, transactional, 1}, "postgres": {postgres, transactional, 3},
 		"mysql": {mysql, transactional, 3}, "mariadb": {mariadb, twoPhase, 3},

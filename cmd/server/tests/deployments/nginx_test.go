@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
+	"errors"
 	"flag"
 	"fmt"
 	"net"
@@ -55,6 +56,7 @@ http {
 // Both suites pass behind a gateway that ends idle and much used connections, compresses responses, and speaks HTTP/2.
 func TestNginx(t *testing.T) {
 	t.Parallel()
+	testkit.SkipIfShort(t, "runs whole conformance suites")
 	server, _ := testproc.Serve(t, exec.Command(buildServer(t), deployment{sqlite, inMemory, 1}.prepare(t)...))
 	dir := t.TempDir()
 	target := startNginx(t, dir, server)
@@ -116,7 +118,7 @@ func startNginx(t *testing.T, dir, server string) conformance.Target {
 		binary, err = exec.LookPath("/usr/sbin/nginx")
 	}
 	if err != nil {
-		t.Fatal("nginx is not installed: run scripts/deps gateway")
+		testkit.Missing(t, errors.New("nginx is not installed; run `scripts/deps gateway`"))
 	}
 	address := "127.0.0.1:" + testkit.FreePort(t)
 	listen := address + " ssl"

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/onceberg/onceberg/conformance"
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 // replayKeys adds basic key support to a catalog. onRetry can override the response to a retry.
@@ -35,6 +36,7 @@ func replayKeys(onRetry behaviour) behaviour {
 // The line of a known race excuses that race, also in the form of release 0.6. It excuses no other failure of the case.
 func TestKnownRaceDoesNotHideDeterministicFailure(t *testing.T) {
 	t.Parallel()
+	testkit.SkipIfShort(t, "runs hundreds of conformance cases")
 	catalog := newFullCatalog(t)
 	race := when(isInRace, respond(409))
 	for name, test := range map[string]struct {

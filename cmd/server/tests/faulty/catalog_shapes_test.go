@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/onceberg/onceberg/conformance"
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 // shapeFaults appear only with the requests that engines send, not with minimal ones.
@@ -195,6 +196,7 @@ var shapeCase = regexp.MustCompile(`^(several-|(staged-)?ids-|engine-|.*named-li
 // A server with all faults of shapes passes all other cases. TestCatalogFaults shows that the cases for shapes find each.
 func TestShapeFaultsFailNoOtherCase(t *testing.T) {
 	t.Parallel()
+	testkit.SkipIfShort(t, "runs hundreds of conformance cases")
 	var behaviours []behaviour
 	for _, fault := range shapeFaults() {
 		if !strings.HasSuffix(fault.fails, "Table/staged-named-like-view") { // a random sequence can have this step too

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/conformance"
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 // newFullCatalog returns a correct catalog that also advertises functions, of which it has none.
@@ -65,6 +66,7 @@ func (f catalogFault) failingCases(covered []string) (names []string) {
 // Each fault fails its cases, each case finds at least one fault, and the other findings hide none of them.
 func TestCatalogFaults(t *testing.T) {
 	t.Parallel()
+	testkit.SkipIfShort(t, "runs hundreds of conformance cases")
 	catalog := newFullCatalog(t)
 	var covered []string
 	var reports []*conformance.Report
@@ -123,6 +125,7 @@ var minimalCatalog = firstOf(
 // Correct catalogs pass, and the run removes its namespaces.
 func TestCorrectCatalogs(t *testing.T) {
 	t.Parallel()
+	testkit.SkipIfShort(t, "runs hundreds of conformance cases")
 	for name, test := range map[string]struct {
 		behaviour behaviour
 		passes    int

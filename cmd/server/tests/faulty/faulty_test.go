@@ -19,6 +19,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/onceberg/onceberg/conformance"
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 func TestMain(m *testing.M) {
@@ -57,6 +58,7 @@ func runSuiteAt(ctx context.Context, t *testing.T, server Server, fault *Fault, 
 // Correct servers pass, also if they are slow or unavailable for a moment.
 func TestCorrectServers(t *testing.T) {
 	t.Parallel()
+	testkit.SkipIfShort(t, "runs hundreds of conformance cases")
 	for name, test := range map[string]struct {
 		change func(*guard)
 		only   []string
@@ -147,6 +149,7 @@ func compareReport(t *testing.T, name string, report *conformance.Report) {
 // Each fault fails its cases and no others.
 func TestFaults(t *testing.T) {
 	t.Parallel()
+	testkit.SkipIfShort(t, "runs hundreds of conformance cases")
 	for _, fault := range Faults {
 		t.Run(fault.Name, func(t *testing.T) {
 			t.Parallel()
@@ -203,6 +206,7 @@ func TestCases(t *testing.T) {
 // skipped. A second execution of a scan plan has no effect and can have the same response.
 func TestAllOperations(t *testing.T) {
 	t.Parallel()
+	testkit.SkipIfShort(t, "runs hundreds of conformance cases")
 	for _, test := range []struct {
 		fault string
 		cases []string

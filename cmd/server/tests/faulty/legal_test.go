@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/conformance"
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 // retryCases are the cases that compare a replay with the first response in different ways.
@@ -36,6 +37,7 @@ func casesOf(ids []string, operations ...string) (only []string) {
 // them marks its replays with a header.
 func TestConformingServerVariants(t *testing.T) {
 	t.Parallel()
+	testkit.SkipIfShort(t, "runs hundreds of conformance cases")
 	commits := casesOf(retryCases, "updateTable")
 	for name, test := range map[string]struct {
 		install func(*guard) http.Handler

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/onceberg/onceberg/conformance"
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
@@ -109,6 +110,7 @@ func listSimilarChildren(ending, other string) behaviour {
 // The default seed finds each fault. The report has the shortest sequence, and its commands get the same statuses again.
 func TestSequences(t *testing.T) {
 	t.Parallel()
+	testkit.SkipIfShort(t, "runs hundreds of conformance cases")
 	catalog := newFullCatalog(t)
 	for _, fault := range sequenceFaults {
 		t.Run(fault.name, func(t *testing.T) {
@@ -134,6 +136,7 @@ var commandStatus = regexp.MustCompile(`(?m) # (\d+)( <- WRONG, .*)?$`)
 // one in the command's comment.
 func replayCommands(t *testing.T, r conformance.Result) {
 	t.Helper()
+	testkit.Need(t, "sh", "curl", "jq")
 	expectMark(t, r)
 	script := strings.ReplaceAll(strings.Join(r.Commands, "\n"), "conform_", "conform_again_")
 	var want []string
@@ -206,6 +209,7 @@ func defaultFormat(version string) behaviour {
 // No sequence fails on a catalog that follows the spec. TestCorrectCatalogs has the default seed.
 func TestConformingServersPassSequences(t *testing.T) {
 	t.Parallel()
+	testkit.SkipIfShort(t, "runs hundreds of conformance cases")
 	for name, b := range map[string]behaviour{
 		"complete": firstOf(), "minimal, format 1": firstOf(defaultFormat("1"), minimalCatalog), "cautious, format 3": firstOf(defaultFormat("3"), cautiousCatalog),
 	} {
