@@ -48,6 +48,7 @@ const upgradeDirect = `go get $(go mod edit -json | jq -r '.Require[] | select(.
 
 // TestNewestDependencies checks that users can upgrade our dependencies before we do.
 func TestNewestDependencies(t *testing.T) {
+	t.Setenv("ONCEBERG_TEST_FULL", "1") // for the go test commands below, which have no suite tag
 	t.Run("starter server", testUpgradedStarter)
 	t.Run("internals", testUpgradedInternals)
 }

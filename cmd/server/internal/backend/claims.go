@@ -20,7 +20,7 @@ func ReleaseClaim(ctx context.Context, s *settings.Settings, idOrDir string, log
 }
 
 // ErrNoStorageAccess means that the process's storage credentials are missing or were rejected.
-var ErrNoStorageAccess = errors.New("storage credentials are missing or were rejected")
+var ErrNoStorageAccess = errors.New("the server cannot access storage")
 
 // CheckFolders opens the catalog, calls [catalog.Catalog.CheckFolders], and closes it again. It
 // does nothing unless a vending role is set, because the settings may otherwise describe only the

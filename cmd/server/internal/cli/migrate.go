@@ -41,7 +41,7 @@ func newMigrateCommand(file *string) *cobra.Command {
 			fmt.Fprintln(cmd.OutOrStdout(), "the tables are up to date")
 			refused, err := backend.CheckFolders(cmd.Context(), s, log)
 			for _, dir := range refused {
-				fmt.Fprintf(cmd.OutOrStdout(), "no credentials for %q of %q: %q", dir.Location, dir.Owner, dir.Reason)
+				fmt.Fprintf(cmd.OutOrStdout(), "no credentials for %q of %q: %q\n", dir.Location, dir.Owner, dir.Reason)
 			}
 			// Migration jobs often run without storage credentials, so this is only a warning.
 			if errors.Is(err, backend.ErrNoStorageAccess) {

@@ -64,7 +64,7 @@ func testOldDataPaths(t *testing.T, old release, l *teamLake, kind string, hasTr
 	}
 	expectListed := func() {
 		t.Helper()
-		if out := l.migrate(current); strings.Count(out, "no credentials for") != 2 ||
+		if out := l.migrate(current); strings.Count("\n"+out, "\nno credentials for") != 2 ||
 			!strings.Contains(out, w+`/gold" of "sales.gold"`) || !strings.Contains(out, w+`/archive" of "sales.archive"`) {
 			t.Errorf("want server migrate to list sales.gold and sales.archive, got:\n%s", out)
 		}

@@ -55,9 +55,9 @@ func testDirCheck(t *testing.T, l *lake) {
 	l.proxy.SetFaultFor(listsBroken, respond(503, "SlowDown"))
 	migrate(1, "/data/broken", l.proxy.Flag())
 	l.proxy.SetFaultFor(listsBroken, respond(403, "AccessDenied"))
-	migrate(0, "storage credentials are missing or were rejected", l.proxy.Flag())
+	migrate(0, "the server cannot access storage", l.proxy.Flag())
 	l.proxy.Restore()
-	migrate(0, "storage credentials are missing or were rejected", fmt.Sprintf("--catalog.io=s3.endpoint=%s,s3.region=%s", l.proxy.Endpoint, testminio.Region))
+	migrate(0, "the server cannot access storage", fmt.Sprintf("--catalog.io=s3.endpoint=%s,s3.region=%s", l.proxy.Endpoint, testminio.Region))
 	migrate(0, "up to date", l.proxy.Flag())
 	if s = l.start(vendingFlag); !covers("broken") {
 		t.Error("credentials do not cover the checked directory")

@@ -261,7 +261,7 @@ func describeOwner(claim database.Claim) string {
 	case claim.State == database.Dropped:
 		owner = "a dropped table or view"
 	case claim.State == database.Released:
-		owner = "a table's former directory"
+		owner = "a table that has since moved"
 	case isNamespaceClaim(claim):
 		owner = "another namespace"
 	}
