@@ -17,6 +17,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/onceberg/onceberg/conformance"
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 const (
@@ -147,6 +148,7 @@ func collapseLoops(script string) string {
 // Of the cases that find a race, the report prints the one whose script overlaps its requests.
 func TestRaceScriptOverlapsRequests(t *testing.T) {
 	t.Parallel()
+	testkit.Need(t, "sh", "curl", "jq")
 	fault := Faults[slices.IndexFunc(Faults, func(f Fault) bool { return f.Name == "stores the key only after the first attempt" })]
 	fault.Operations = []string{"updateTable/concurrent"}
 	report := runWithoutChance(t, fault)
