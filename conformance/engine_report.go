@@ -86,7 +86,7 @@ func (r *EngineReport) ExitCode() int {
 func (r *EngineReport) Conclusion() string {
 	switch r.ExitCode() {
 	case ExitPass:
-		return "The engine writes all rows once, also after a lost response."
+		return "The engine writes all rows once, even after a lost response."
 	case ExitFail:
 		return "The engine does not handle lost responses correctly."
 	}

@@ -277,7 +277,7 @@ func (r *Report) Conclusion() string {
 	case code == ExitInconclusive:
 		return "The run is inconclusive: " + r.whyInconclusive() + "."
 	case len(r.Unchecked) > 0:
-		return fmt.Sprintf("The server has no new problems, but this run could not check %d cases of the baseline.", len(r.Unchecked))
+		return fmt.Sprintf("The server has no new problems, but this run could not check %d cases in the baseline.", len(r.Unchecked))
 	case r.Summary().Known > 0:
 		return "The server has no new problems."
 	case len(r.Only) > 0:

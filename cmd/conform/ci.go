@@ -74,13 +74,13 @@ func (s *ciSettings) readBaseline() (conformance.Baseline, error) {
 func (s *ciSettings) updateBaseline(b conformance.Baseline, r *conformance.Report, stderr io.Writer) (err error) {
 	defer b.Apply(r)
 	if r.Interrupted || r.Unreachable != "" {
-		fmt.Fprintf(stderr, "conform: the run is incomplete, so %s is not written\n", s.baseline)
+		fmt.Fprintf(stderr, "conform: the run is incomplete, so %s was not written\n", s.baseline)
 		return nil
 	}
 	b.Update(r)
 	defer func() {
 		if err == nil {
-			fmt.Fprintf(stderr, "conform: the baseline is written to %s%s\n", s.baseline, describeAccepted(r))
+			fmt.Fprintf(stderr, "conform: wrote the baseline to %s%s\n", s.baseline, describeAccepted(r))
 		}
 	}()
 	if s.isStream {
@@ -108,7 +108,7 @@ func describeAccepted(r *conformance.Report) (text string) {
 		}
 	}
 	if losses != nil {
-		text += ". It accepts that these cases lose data: " + strings.Join(losses, ", ")
+		text += ". Later runs will not fail when these cases lose data: " + strings.Join(losses, ", ")
 	}
 	if blocked != nil {
 		text += ". It omits these cases, which other findings block: " + strings.Join(blocked, ", ")

@@ -117,7 +117,7 @@ func TestBaselineFile(t *testing.T) {
 	}{
 		{append(args, server), conformance.ExitInconclusive, "--baseline: open "},
 		{append(args, "--write-baseline", server), conformance.ExitPass, "The server has no new problems."},
-		{append(args, "--write-baseline", server), conformance.ExitPass, "the baseline is written"},
+		{append(args, "--write-baseline", server), conformance.ExitPass, "wrote the baseline"},
 		{append(args, server), conformance.ExitPass, "Known from the baseline: 1"},
 		{append(args, startServer(t, `{"idempotency-key-lifetime":"PT1H"}`)), conformance.ExitPass, "server/lifetime"},
 		{[]string{"--write-baseline", server}, conformance.ExitInconclusive, "--write-baseline needs --baseline"},

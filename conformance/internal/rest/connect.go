@@ -94,7 +94,7 @@ func (s *Client) connectOnce(ctx context.Context) error {
 	}
 	s.Config = Config{}
 	if err := json.Unmarshal(got.Body, &s.Config); err != nil {
-		return fmt.Errorf("GET %s/v1/config returns no catalog configuration: %w", s.URL, err)
+		return fmt.Errorf("GET %s/v1/config did not return a catalog configuration: %w", s.URL, err)
 	}
 	s.prefix = cmp.Or(s.prefix, s.Config.Property("prefix"))
 	s.selectCatalogURL(ctx)
@@ -104,7 +104,7 @@ func (s *Client) connectOnce(ctx context.Context) error {
 	// Some servers don't authenticate the configuration request.
 	for _, r := range []Request{s.ConfigRequest(), listNamespaces} {
 		if got := s.Send(ctx, r, SendOptions{SecondPrincipal: true}); got.Status == http.StatusUnauthorized {
-			return fmt.Errorf("the server rejects the second token: %s %s: %v", r.Method, s.Path(r), got)
+			return fmt.Errorf("the server rejected the second token: %s %s: %v", r.Method, s.Path(r), got)
 		}
 	}
 	return nil
@@ -156,7 +156,7 @@ func (s *Client) connectError(r Request, got Response) error {
 	case got.Status == http.StatusUnauthorized && !s.Target.HasCredentials():
 		hint = "use --token or --credential"
 	case got.Status == http.StatusUnauthorized:
-		hint = "the server does not accept the token"
+		hint = "the server rejected the token"
 	case r.Path == "/config" && got.Status == http.StatusNotFound && !got.isIcebergError():
 		hint = "check that the URL ends with the catalog's base path, such as /api/catalog, without /v1"
 	case r.Path != "/config" && r.Path != listNamespaces.Path:
@@ -198,7 +198,7 @@ func (s *Client) WaitUntilReady(ctx context.Context, limit time.Duration) error 
 			return nil
 		}
 		if time.Now().After(deadline) || wait.For(ctx, MinPause) != nil {
-			return fmt.Errorf("%s is not ready after %v: %v", s.URL, limit, got)
+			return fmt.Errorf("%s was not ready after %v: %v", s.URL, limit, got)
 		}
 	}
 }

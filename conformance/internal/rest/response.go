@@ -235,7 +235,7 @@ func JSONDifference(path string, a, b any) string {
 	}
 	if textA, textB := string(EncodeJSON(a)), string(EncodeJSON(b)); textA != textB {
 		if secretname.Matches(path) {
-			return path + ": the value changes"
+			return path + ": the value changed"
 		}
 		return fmt.Sprintf("%s: first %s, then %s", path, Truncate(MaskSettings(textA), 60), Truncate(MaskSettings(textB), 60))
 	}

@@ -135,7 +135,7 @@ func (t Target) HasSecondPrincipal() bool { return t.SecondToken != "" || t.Seco
 func (s *Client) requestToken(ctx context.Context, o *OAuth) (token string, lifetime time.Duration, err error) {
 	got := s.sendWithRetries(ctx, func(via *Client) Response { return via.sendTokenRequest(ctx, o) })
 	body, _ := DecodeJSON(got.Body).(map[string]any)
-	text := fmt.Sprintf("the response is %d %s", got.Status, http.StatusText(got.Status))
+	text := fmt.Sprintf("the token endpoint returned %d %s", got.Status, http.StatusText(got.Status))
 	if body["error"] != nil { // a string, or an object in Iceberg's format
 		details := fmt.Sprintf("%s %s", EncodeJSON(body["error"]), got.Field("error_description"))
 		text += " (" + Truncate(maskAll(details, o.secrets()), maxExcerpt) + ")"
@@ -146,7 +146,7 @@ func (s *Client) requestToken(ctx context.Context, o *OAuth) (token string, life
 	case got.Status >= http.StatusInternalServerError || got.IsThrottled():
 		return "", 0, unavailableError{errors.New(text)}
 	case got.Field("error") == "invalid_scope":
-		return "", 0, fmt.Errorf("%s; set the scope of the server with --scope", text)
+		return "", 0, fmt.Errorf("%s; use --scope to set a scope that the server accepts", text)
 	case got.Status != http.StatusOK:
 		return "", 0, fmt.Errorf("%s; check --credential, --oauth2-server-uri, --oauth2-basic and --audience", text)
 	case got.Field("access_token") == "":
@@ -167,7 +167,7 @@ func (s *Client) sendTokenRequest(ctx context.Context, o *OAuth) Response {
 	maps.DeleteFunc(form, func(_ string, values []string) bool { return values[0] == "" })
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, cmp.Or(o.URL, s.URL+"/v1/oauth/tokens"), strings.NewReader(form.Encode()))
 	if err != nil {
-		return Response{Err: errors.New("invalid URL of the token endpoint")}
+		return Response{Err: errors.New("invalid token endpoint URL")}
 	}
 	for name, values := range s.Target.Header {
 		r.Header[http.CanonicalHeaderKey(name)] = values

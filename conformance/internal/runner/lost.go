@@ -50,10 +50,10 @@ func (r *Session) sendAndRecover(q rest.Request, o rest.SendOptions) rest.Respon
 // noteLoss makes the case inconclusive. A loss after the final restart is not treated as transient,
 // so a baseline can record it.
 func (r *Session) noteLoss(q rest.Request, got rest.Response) {
-	text := fmt.Sprintf("%s %s gets no complete response: %v", q.Method, r.Client.Path(q), got)
+	text := fmt.Sprintf("%s %s got no complete response: %v", q.Method, r.Client.Path(q), got)
 	outcome := Transientf("%s", text)
 	if r.restarts == maxRestarts {
-		outcome = fmt.Errorf("a response is lost in each of %d runs, also on new connections. %s", maxRestarts+1, text)
+		outcome = fmt.Errorf("a response was lost in each of %d runs, even on new connections. %s", maxRestarts+1, text)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

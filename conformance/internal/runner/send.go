@@ -56,9 +56,9 @@ func (r *Session) SendWithin(q rest.Request, o rest.SendOptions, timeout func() 
 		r.mu.Lock()
 		switch {
 		case retry, got.IsThrottled(), got.LacksToken() && !o.InvalidCredentials:
-			r.undecided = cmp.Or(r.undecided, Transientf("a request gets no final response: %v", got))
+			r.undecided = cmp.Or(r.undecided, Transientf("a request got no final response: %v", got))
 		case mayBeApplied && got.Refused():
-			r.doubt = Transientf("a request gets 503, so it may have been applied before its retry gets %v", got)
+			r.doubt = Transientf("a request returned 503, so it may have been applied before its retry returned %v", got)
 		}
 		r.mu.Unlock()
 		return got
@@ -131,7 +131,7 @@ func (r *Session) record(call rest.Call) {
 	if op := q.Operation(); op != nil {
 		r.tablesDropped = r.tablesDropped || op.ID == "unregisterTable" || op.ID == "dropTable" && q.Query != rest.Purge
 		if op.ID == "createNamespace" && !q.HasMember("namespace") {
-			r.leftovers = append(r.leftovers, "a namespace without a name, if the server has created it for an invalid request")
+			r.leftovers = append(r.leftovers, "a namespace without a name, if the server created one for an invalid request")
 		}
 	}
 }

@@ -53,7 +53,7 @@ var rules = []rule{
 	{
 		places: "TableIdentifier.name TableIdentifier.namespace TableIdentifier.namespace[] CreateNamespaceRequest.namespace " +
 			"CreateNamespaceRequest.namespace[] CreateTableRequest.name CreateViewRequest.name RegisterTableRequest.name RegisterViewRequest.name",
-		fixed: true, reason: "a server may refuse unusual names, which the cases name-* test",
+		fixed: true, reason: "a server may reject unusual names, which the name-* cases test",
 	},
 	{places: "query.parent", requiredFrom: 1, fixed: true, reason: "it selects the list"},
 	{places: "commitTransaction:CommitTableRequest.identifier", requiredFrom: 1, reason: "each change of a transaction must name its table"},
@@ -108,7 +108,7 @@ var rules = []rule{
 	},
 	{
 		places: "Snapshot.timestamp-ms ViewVersion.timestamp-ms", fixed: true,
-		reason: "the logs must be in the order of time, and Iceberg's library refuses times that are far apart",
+		reason: "the logs must be in chronological order, and Iceberg's library rejects timestamps that are far apart",
 	},
 
 	// Schemas, partition specs and sort orders.
@@ -131,7 +131,7 @@ var rules = []rule{
 	{places: "updateTable:StructField.required", fixed: true, reason: "a new required column needs a default value"},
 	{places: "StructType.fields", invalid: "empty", reason: "partitions, sort orders and identifiers need their columns"},
 	{places: "updateTable:PartitionSpec.fields", invalid: "empty", reason: "the table has this spec already, so a writer must not add it"},
-	{places: "StructField.name PartitionField.name", mayReject: "unicode punctuation", reason: "a server may refuse unusual names"},
+	{places: "StructField.name PartitionField.name", mayReject: "unicode punctuation", reason: "a server may reject unusual names"},
 	{places: "SortOrder.fields", invalid: "empty", reason: "only the order with the ID 0 is unsorted"},
 
 	// Snapshots and refs.
@@ -141,7 +141,7 @@ var rules = []rule{
 	},
 	{places: "Snapshot.first-row-id", requiredFrom: 3, fixed: true, reason: "format 3 requires the next row ID of the table"},
 	{places: "Snapshot.added-rows", requiredFrom: 3, notAdded: true, invalid: "max", reason: "only format 3 has it, and adds it to the next row ID"},
-	{places: "SnapshotReference.type", fixed: true, reason: "a tag lacks members of a branch, so each type has its own sample"},
+	{places: "SnapshotReference.type", fixed: true, reason: "a tag lacks some branch fields, so each type has its own sample"},
 	{places: "SnapshotReference.max-ref-age-ms", invalid: "zero", more: []value{{"one", number(1)}}, reason: "it must be positive"},
 	{
 		places: "SnapshotReference.max-snapshot-age-ms SnapshotReference.min-snapshots-to-keep", notAdded: true, invalid: "zero",
@@ -160,7 +160,7 @@ var rules = []rule{
 		places: "replaceView:SQLViewRepresentation.dialect", mayReject: "*", reason: "a server may keep a view from losing a dialect",
 		only: []value{{"replaces-spark", "trino"}, {"unusual-replaces-spark", unicodeText + punctuationText}},
 	},
-	{places: "ViewVersion.default-catalog", invalid: "empty", reason: "the view spec expresses no catalog by a missing member"},
+	{places: "ViewVersion.default-catalog", invalid: "empty", reason: "the view spec represents the absence of a catalog by omitting the field"},
 	{
 		places: "SQLViewRepresentation.sql", reason: "it must be a SELECT statement",
 		only: []value{{"unicode", "select '" + unicodeText + "' -- \"a\" \\\n\t"}, {"long", "select '" + strings.Repeat("x", 5000) + "'"}},

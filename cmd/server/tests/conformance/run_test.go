@@ -287,7 +287,7 @@ func TestSecondPrincipal(t *testing.T) {
 		t.Errorf("got status %s and finding %q, want inconclusive because the second principal lacks permissions", r.Status, r.Finding)
 	}
 	target.SecondToken = "unknown"
-	if _, err := conformance.Run(t.Context(), target, conformance.Options{}); err == nil || !strings.Contains(err.Error(), "rejects the second token") {
+	if _, err := conformance.Run(t.Context(), target, conformance.Options{}); err == nil || !strings.Contains(err.Error(), "rejected the second token") {
 		t.Errorf("Run with an unknown second token = %v, want an error about that token", err)
 	}
 }
