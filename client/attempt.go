@@ -51,7 +51,7 @@ func (l *retryLoop) bufferIfPossible() error {
 	if l.buffered || !l.options.mayRejectConnections() || !fitsBuffer(l.request, l.options.MaxBuffer) {
 		return nil
 	}
-	l.request.GetBody = nil // a middleware may have replaced only Body
+	l.request.GetBody = nil // middleware may have replaced only Body
 	if err := bufferBody(l.request, l.options.MaxBuffer); err != nil {
 		return err
 	}

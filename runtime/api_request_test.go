@@ -222,7 +222,7 @@ func TestBodyCannotBeRead(t *testing.T) {
 			typ    string
 		}{
 			{io.ErrUnexpectedEOF, 400, "BadRequestException"},
-			{&http.MaxBytesError{Limit: 7}, 413, "PayloadTooLargeException"}, // of a middleware
+			{&http.MaxBytesError{Limit: 7}, 413, "PayloadTooLargeException"}, // from middleware
 		} {
 			r := request{key: newKey()}.http()
 			r.Body = io.NopCloser(iotest.ErrReader(test.err))

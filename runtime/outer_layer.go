@@ -67,7 +67,7 @@ func (g *Guard) serveOuterLayer(
 }
 
 // outerWriter is the writer that the outer layer passes to middleware. It buffers the response if
-// the inner layer asks it to, and overrides a middleware's 4xx for a commit that may have been
+// the inner layer asks it to, and overrides a 4xx from middleware for a commit that may have been
 // applied.
 type outerWriter struct {
 	http.ResponseWriter // the client's

@@ -38,7 +38,7 @@ func (x *exchange) rejectWithoutKey(rejection error) error {
 	return err
 }
 
-// checkRejectionStatus is checkRejection for a middleware's response status. err is nil if that
+// checkRejectionStatus is checkRejection for a status written by middleware. err is nil if that
 // response doesn't need to be replaced with an error.
 func (x *exchange) checkRejectionStatus(status int) (isSuccess bool, err error) {
 	if httpmsg.IsRedirect(status) { // to a login page

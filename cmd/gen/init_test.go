@@ -23,7 +23,7 @@ func writeFile(t *testing.T, name, text string) {
 func TestInitErrors(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
-		file, text string // in the folder
+		file, text string // in the directory
 		args       []string
 		want       string
 	}{

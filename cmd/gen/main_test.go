@@ -61,7 +61,7 @@ func TestSpecFromStandardInput(t *testing.T) {
 	}
 }
 
-// Flags override the file. Paths in the file are relative to its folder.
+// Flags override the file. Paths in the file are relative to its directory.
 func TestFlagsOverrideTheFile(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -30,7 +30,7 @@ func TestReplay(t *testing.T) {
 }`
 
 // readOnlyTest retries a request after the middleware has stopped allowing mutations. The catalog
-// has no getConfig, and the guard's own reads still succeed.
+// has no getConfig, and the guard's subrequests still succeed.
 const readOnlyTest = `package server
 import ("net/http"; "net/http/httptest"; "testing"; "github.com/onceberg/onceberg/runtime"; "github.com/onceberg/onceberg/store/memory")
 func TestRetryPassesMiddleware(t *testing.T) {

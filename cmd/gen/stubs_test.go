@@ -221,7 +221,7 @@ func (p *stubsProject) addBehaviorTests(names ...string) {
 	p.write(map[string]string{
 		"server/create_namespace.go": strings.Replace(readText(p.t, p.path("server/create_namespace.go")), stub,
 			"if isImplemented() { return &api.CreateNamespaceResponse{Namespace: in.Body.Namespace}, nil }\n"+stub, 1),
-		// A read-only caller shows whether the retry itself is authenticated, or only the guard's reads.
+		// A read-only caller shows whether the retry itself is authenticated, or only subrequests.
 		"server/server_test.go": strings.Replace(readText(p.t, p.path("server/server_test.go")),
 			"if !ok {", `if !ok || readOnly.Load() && r.Method != "GET" {`, 1),
 		// The emitted tests would panic if they reached the method.

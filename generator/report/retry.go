@@ -142,7 +142,7 @@ func (op Operation) describeAuthorization(routes *plan.Index) string {
 	return "there is no generated GET up the path, so they are " + checked + "Iceberg's nearest GET, or else the list of namespaces"
 }
 
-// cannotRead reports whether the guard's read of a GET operation would lack a required parameter.
+// cannotRead reports whether a subrequest to a GET operation would lack a required parameter.
 func (op Operation) cannotRead(id string) bool {
 	return slices.ContainsFunc(op.invalidReads, func(read reads.Invalid) bool { return read.ID == id })
 }

@@ -11,7 +11,7 @@ import (
 	echo5 "github.com/labstack/echo/v5"
 )
 
-// side is a middleware's position relative to the guard layer that does the work.
+// side is the middleware's position relative to the guard layer that does the work.
 type side string
 
 const (

@@ -28,7 +28,7 @@ const (
 	durabilityWaits
 	unplannedTakeovers // takeovers despite Claim.NoTakeover
 	observedReplays
-	subrequests // the guard's reads
+	subrequests // sent by the guard
 	counters
 )
 

@@ -20,7 +20,7 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// onGroup returns a server whose group runs a middleware before the guard. The guard's reads pass
+// onGroup returns a server whose group runs middleware before the guard. Subrequests pass
 // through that middleware too.
 func onGroup(guard *runtime.Guard, before middlewareFunc, catalog http.Handler) http.Handler {
 	e := echo.New()

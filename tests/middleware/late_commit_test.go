@@ -160,7 +160,7 @@ func TestLateCommitsSucceedWithExhaustedPool(t *testing.T) {
 	})
 }
 
-// The request ends during the authentication, because its client leaves or a middleware's own deadline passes.
+// The request ends during the authentication, because its client leaves or a middleware deadline passes.
 func TestAbortedAuthenticationIsNotTreatedAsSuccess(t *testing.T) {
 	withDeadline := func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -221,7 +221,7 @@ func TestLateCommitDoesNotWaitForItsDuplicates(t *testing.T) {
 	})
 }
 
-// The authentication accepts a used token in the guard's reads, but not in a second pass of the request.
+// The authentication accepts a used token in subrequests, but not in a second pass of the request.
 func TestLateCommitRetryWithSingleUseTokens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var used sync.Map

@@ -129,7 +129,7 @@ func TestStreamingSubrequestStopsAfterStatus(t *testing.T) {
 	}
 }
 
-// The read passes the middlewares of the group again, which cannot serve it as they have served the retry.
+// The subrequest passes through the group's middleware again, which cannot serve it as it served the retry.
 func TestReplayBehindGroupMiddleware(t *testing.T) {
 	const request = "POST /orders/1/cancel"
 	for name, newCheck := range map[string]func() func(http.Header) bool{
@@ -172,7 +172,7 @@ func TestReplayBehindGroupMiddleware(t *testing.T) {
 	}
 }
 
-// The read needs the lock that the retry holds in a middleware of the group.
+// The subrequest needs the lock that the retry holds in the group's middleware.
 func TestReplayBehindGroupLock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g, operations, key, lock := guardOn(t, newRecords(t), runtime.Config{}), shopOperations("POST", "/orders/{id}/cancel"), newKey(), make(chan bool, 1)

@@ -91,7 +91,8 @@ func TestRateLimiterCanSkipSubrequests(t *testing.T) {
 
 type teamContext struct{ echo.Context }
 
-// A read skips the middlewares before the guard, but its handler needs what they have put into Echo's context.
+// A subrequest skips the middleware before the guard, but its handler needs the values that this
+// middleware put in Echo's context.
 func TestSubrequestsKeepEchoContextValues(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

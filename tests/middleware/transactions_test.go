@@ -184,7 +184,7 @@ func TestDuplicateWaitsForMiddlewareCommit(t *testing.T) {
 // echoFailure is Echo's default response to a handler error.
 const echoFailure = `{"message":"Internal Server Error"}`
 
-// The guard's read sees the change of a failed handler, but the middleware then rolls it back.
+// The guard's subrequest sees the change of a failed handler, but the middleware then rolls it back.
 func TestRolledBackChangeIsNotReportedAsSuccess(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -73,7 +73,7 @@ func TestAccessLogMatchesResponseStatus(t *testing.T) {
 			for _, handlesError := range []bool{false, true} {
 				a := &loggedApp{place: place, handlesError: handlesError, routes: routes}
 				for echoVersion, server := range map[int]http.Handler{4: a.on4(), 5: a.on5()} {
-					// Echo 5 has no hook behind these middlewares, so they learn the status only from the error handler.
+					// Echo 5 has no hook after this middleware, so it learns the status only from the error handler.
 					seesOnlyRouter := echoVersion == 5 && !handlesError && slices.Contains([]string{"group", "late"}, place)
 					for _, request := range []string{
 						"DELETE /v1/namespaces/n/", "DELETE /v1/namespaces/n/views/v/more", "GET /v1/namespaces/n/nope/x", "PUT /v1/namespaces/n", "GET /v1/nope",

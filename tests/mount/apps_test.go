@@ -50,7 +50,7 @@ type app struct {
 	// routes lists the application's own routes, such as "GET /reports/:id". Each returns Echo's
 	// 404.
 	routes []string
-	// With logs, a middleware calls the error handler itself, as Echo's loggers do.
+	// With logs, middleware calls the error handler itself, as Echo's loggers do.
 	logs, compresses, recoversInPre bool
 	// setsHandlerLater is true if the application sets its error handler after the catalog is added.
 	setsHandlerLater bool

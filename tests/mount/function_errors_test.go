@@ -45,7 +45,7 @@ var (
 type team struct {
 	version
 	guard *runtime.Guard
-	// function serves the three operations. The guard's reads get readErr instead, or errNoRows if
+	// function serves the three operations. Subrequests get readErr instead, or errNoRows if
 	// that is nil.
 	function func(ctx context.Context) error
 	readErr  error
@@ -456,7 +456,7 @@ func TestBuiltInEchoMiddlewareErrors(t *testing.T) {
 	})
 }
 
-// With Authorize, Protect runs the guard among the middlewares, and not in the generated handler.
+// With Authorize, Protect runs the guard in the middleware chain, not in the generated handler.
 func TestFunctionErrorBehindProtect(t *testing.T) {
 	forEach(t, versions, func(t *testing.T, v version) {
 		for _, mode := range []runtime.Mode{runtime.ModeTwoPhase, runtime.ModeTransactional} {
@@ -476,7 +476,8 @@ func TestFunctionErrorBehindProtect(t *testing.T) {
 	})
 }
 
-// The guard replaces a conflict that no read confirms. It does so after the middlewares, also with a second outer layer.
+// The guard replaces a conflict that no subrequest confirms. It does so after all middleware has
+// returned, even with a second outer layer.
 func TestGuardVerifiesMappedConflict(t *testing.T) {
 	const commit = `POST /v1/namespaces/n/tables/t {"requirements":[{"type":"assert-create"}],"updates":[{"action":"assign-uuid","uuid":"u"}]}`
 	forEach(t, versions, func(t *testing.T, v version) {

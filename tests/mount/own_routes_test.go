@@ -281,7 +281,7 @@ func ownMux(v *visit) *http.ServeMux {
 	return mux
 }
 
-// send serves one request behind a middleware that logs and recovers, and returns all observations.
+// send serves one request behind middleware that logs and recovers, and returns all observations.
 func (v *visit) send(t *testing.T, h http.Handler, key string) string {
 	v.running.Add(1)
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

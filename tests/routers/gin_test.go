@@ -70,7 +70,7 @@ func TestGinAtDeadline(t *testing.T) {
 	})
 }
 
-// Behind the usual adapter for middlewares of net/http, Gin's handlers write past the guard.
+// Behind the usual adapter for net/http middleware, Gin's handlers write past the guard.
 func TestResponseBypassesGuard(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

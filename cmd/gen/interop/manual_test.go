@@ -68,7 +68,7 @@ func (r *reader) followTasks(tutorial string, tasks []string) {
 	}
 }
 
-// TestStarterManualKeepsOapiCodegen follows the only task that starts in a folder of its own.
+// TestStarterManualKeepsOapiCodegen follows the only task that starts in its own directory.
 func TestStarterManualKeepsOapiCodegen(t *testing.T) {
 	newReader(t).Follow(readFile(t, filepath.Join(interop.Root, "docs", "tasks", oapiCodegenPage)))
 }

@@ -34,7 +34,7 @@ type Catalog struct {
 	db         *sql.DB
 	afterWrite atomic.Pointer[func(context.Context) error]
 	// writers maps the Authorization header of each mutation that holds a connection to whether its
-	// handler has started. The guard's reads carry the same header, so concurrent clients must use
+	// handler has started. Subrequests carry the same header, so concurrent clients must use
 	// different tokens.
 	writers           sync.Map
 	secondConnections atomic.Int64

@@ -25,7 +25,7 @@ func TestRollbackKeepsUnrelatedFiles(t *testing.T) {
 		if !errors.Is(err, failure) {
 			t.Fatal(err)
 		}
-		// Remove fails if the file is missing, or if one of its folders still has a file of the command.
+		// Remove fails if the file is missing, or if one of its directories still contains a file that the command wrote.
 		for path := foreign; path != root; path = filepath.Dir(path) {
 			if err := os.Remove(path); err != nil {
 				t.Errorf("%s: removing what the rollback should have kept: %v", name, err)
