@@ -108,7 +108,7 @@ func describeAccepted(r *conformance.Report) (text string) {
 		}
 	}
 	if losses != nil {
-		text += ". Later runs will not fail when these cases lose data: " + strings.Join(losses, ", ")
+		text += ". It accepts these failing cases, which lose data: " + strings.Join(losses, ", ")
 	}
 	if blocked != nil {
 		text += ". It omits these cases, which other findings block: " + strings.Join(blocked, ", ")
