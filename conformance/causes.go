@@ -1,7 +1,9 @@
 package conformance
 
 import (
+	"maps"
 	"slices"
+	"strings"
 
 	"github.com/onceberg/onceberg/conformance/internal/keys"
 	"github.com/onceberg/onceberg/conformance/internal/runner"
@@ -25,15 +27,19 @@ func (r *Report) confirmCauses(b Baseline, cases []runner.Case, run caseRunner) 
 		}
 	}
 	causes := len(examples)
-	isExample := func(result Result) bool { return examples[result.Signature].name() == result.name() }
-	for range confirmingRepeats {
-		isComplete := r.repeat(cases, run, isExample, func(earlier *Result, next Result) {
-			if next.Status == Pass {
-				delete(examples, earlier.Signature)
+	// One at a time, so that no case evicts another's key.
+	for _, signature := range slices.Sorted(maps.Keys(examples)) {
+		// Once it has passed, an example is deleted and so no longer selected.
+		isExample := func(result Result) bool { return result.name() == examples[signature].name() }
+		for range confirmingRepeats {
+			isComplete := r.repeat(cases, run, isExample, func(_ *Result, next Result) {
+				if next.Status == Pass {
+					delete(examples, signature)
+				}
+			})
+			if !isComplete {
+				return
 			}
-		})
-		if !isComplete {
-			return
 		}
 	}
 	if len(examples) == causes {
@@ -56,6 +62,8 @@ func isRepeatable(result Result) bool {
 	switch cause := runner.Cause(result.Signature); {
 	case cause == runner.UnsharedKeys, cause == runner.LostRecords:
 		return false // these have their own evidence
+	case cause == runner.ForgottenKey:
+		return strings.HasPrefix(result.Case, "many-") // the others wait, or need other cases' keys
 	case result.Case == "forms":
 		return cause != runner.UnguardedAttempt && keys.SteadyForms(result.Symptoms) != nil
 	}
