@@ -100,6 +100,55 @@
 // Files are grouped by prefix, and the api_*.go files hold the public API. Start with
 // keyed_request.go, then keyed_two_phase.go or keyed_transactional.go. Package
 // runtime/internal/reservation implements the key lifecycle, and runtime/internal/recovery
-// determines what a lost attempt did. The SQL is in store/bunstore/sql, and docs/architecture.md
-// traces a request through the code.
+// determines what a lost attempt did. The SQL is in store/bunstore/sql. docs/architecture.md
+// describes the layers, and the rest of doc.go traces a request through the code.
 package runtime
+
+// The file prefixes, roughly in the order a request meets them:
+//
+//	api_       the whole public API
+//	install_   what Protect, Middleware and Guard.Handler install; finding a request's operation
+//	outer_     the outer layer, which settles an attempt once all middleware has returned
+//	request_   the inner layer's entry point, and what keyed and keyless requests share
+//	keyed_     requests with a key: hash, reserve, run, finalize, replay
+//	keyless_   requests without a key
+//	response_  sending, overriding and logging responses
+//
+// A request with a key takes this path with echov4.Protect in two-phase mode:
+//
+//  1. serveOuterLayer passes the request to the middleware, which calls the inner layer
+//     (serveOperation).
+//  2. serveKeyed calls Config.Authorize, validates the key and hashes the request.
+//  3. runOrAwaitDuplicate lets one request per key proceed within the process. If a retry will need
+//     the object's prior state, TakePreImage loads it.
+//  4. tryTwoPhase reserves the key, and runFirstAttempt runs the handler, buffering its response.
+//  5. settleAndSend passes the response back through the middleware, and the outer layer holds it.
+//     The attempt stays pending because middleware can still roll back.
+//  6. Once all middleware has returned, exchange.finish settles the attempt. Recovery investigates
+//     any failure, and endReservation finalizes the key. If the response isn't final, it releases
+//     the key instead, or expires it after an unknown outcome.
+//  7. outerWriter.finish sends the client the response, or its replacement from step 6.
+//
+// In transactional mode, step 4 is tryTransactional, which commits the response together with the
+// handler's changes, so a success goes straight to the client. If timeout middleware responds
+// before the handler returns, step 6 runs later, in finishInBackground.
+//
+// If the client disconnects while the handler is running, every step still runs so that a retry can
+// find the outcome, and executionContext applies Config.ExecutionTimeout. There are two exceptions:
+//
+//   - Middleware that then discards the response may have rolled back, so a success counts only if
+//     a subrequest confirms it.
+//   - Transactional mode rolls back for DuckDB, which would delete its files (failIfAbandoned).
+//
+// A retry takes the same first three steps. In step 4, the store returns the key's existing record
+// instead of a new reservation:
+//
+//   - If its hash or principal differs, respondFromRecord returns 422.
+//   - If it is finalized, replay asks verdict.OnReplay whether this caller gets the response.
+//   - If it is a live reservation, runOrAwaitOtherNode waits, then returns 503 or 409.
+//   - If it is an expired two-phase reservation, the guard reserves the key again and calls
+//     runAfterLostAttempt. Recovery loads the object, and verdict.AfterLoss chooses success, a
+//     rerun or "state unknown".
+//
+// After a crash, nothing renews the lease, so the reservation expires. A lost transactional attempt
+// was rolled back, so the store takes over its reservation without involving recovery.

@@ -3,6 +3,22 @@
 //
 // Package testproc builds and runs binaries, and package testdb starts databases.
 //
+// # Writing a test
+//
+//   - Call [Need] before running any program other than go.
+//   - Tests must pass on a machine that stalls, so use testing/synctest, an injected clock or a
+//     signal instead of a short timeout. Measure speed in benchmarks.
+//   - When you expect a 500, check the error type too.
+//   - If a test is too slow for "make test", name it TestHeavy*, and the core CI job runs it
+//     instead. In the guard's and the stores' packages, which core runs in full, call
+//     [SkipIfShort].
+//   - Use [Short] instead of testing.Short, so that a plain "go test" stays under 100 seconds per
+//     package.
+//   - Call [SkipWithRaceDetector] if a test would take minutes under the race detector.
+//   - Don't set CGO_ENABLED or build flags, or Go will recompile every dependency. The demo, the
+//     tests and the binaries they build all inherit your go settings, so each package compiles
+//     once.
+//
 // # Full runs
 //
 // A plain "go test" must pass quickly on a machine with only Go, so by default [Need] skips a test

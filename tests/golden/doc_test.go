@@ -13,4 +13,12 @@
 //   - TestHeavyMutations compiles the code for randomly mutated specs.
 //
 // "make test" skips the tests whose names start with TestHeavy; the core CI job runs them.
+//
+// # Adding a case
+//
+//  1. Create a directory under cases with a small, self-contained openapi.yaml, plus an
+//     onceberg.yaml if it needs settings.
+//  2. Run "go test ./tests/golden -run Cases/NAME -update" to write plan.json and repairs.txt, or
+//     error.txt. To capture a generated declaration too, first add "=== GoName" to snippets.txt.
+//  3. Review these files before committing them.
 package golden

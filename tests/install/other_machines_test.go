@@ -14,6 +14,8 @@ import (
 	"strings"
 	"testing"
 
+	"go.yaml.in/yaml/v3"
+
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
@@ -63,7 +65,7 @@ func testUpgradedStarter(t *testing.T) {
 }
 
 // testUpgradedInternals upgrades the modules in a copy of the repository, and runs the tests that
-// docs/architecture.md lists for our dependencies on other people's internals.
+// internals.yaml lists for our dependencies on other people's internals.
 func testUpgradedInternals(t *testing.T) {
 	tests := listedTests(t)
 	root := t.TempDir()
@@ -105,30 +107,32 @@ func upgradeNestedModule(t *testing.T, dir string) {
 	t.SkipNow()
 }
 
-// listedTests returns the tests in the table's last column, by package directory.
+// listedTests returns the tests in internals.yaml, by package directory.
 func listedTests(t *testing.T) map[string][]string {
-	page, err := os.ReadFile("../../docs/architecture.md")
+	text, err := os.ReadFile("internals.yaml")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, section, _ := strings.Cut(string(page), "\n## Dependencies on other people's internals\n")
-	section, _, _ = strings.Cut(section, "\n#")
-	lastCells := regexp.MustCompile(`(?m)^\|.*\|(.*)\|$`).FindAllStringSubmatch(section, -1)
-	const headerRows = 2
-	if len(lastCells) <= headerRows {
-		t.Fatal("docs/architecture.md has no table of dependencies on internals")
+	var entries []struct {
+		ReliesOn string              `yaml:"relies-on"`
+		Tests    map[string][]string `yaml:"tests"`
+	}
+	if err := yaml.Unmarshal(text, &entries); err != nil {
+		t.Fatalf("parsing internals.yaml: %v", err)
+	}
+	if len(entries) == 0 {
+		t.Fatal("internals.yaml has no entries")
 	}
 
-	testLink := regexp.MustCompile(`\[(Test\w+)\]\(([^)]+)\)`)
 	tests := map[string][]string{}
-	for _, cell := range lastCells[headerRows:] {
-		links := testLink.FindAllStringSubmatch(cell[1], -1)
-		if len(links) == 0 || len(links) != strings.Count(cell[1], "Test") {
-			t.Fatalf("want tests in the form [TestName](../package), got %q", cell[1])
+	for _, entry := range entries {
+		count := 0
+		for dir, names := range entry.Tests {
+			tests[dir] = append(tests[dir], names...)
+			count += len(names)
 		}
-		for _, link := range links {
-			dir := path.Join("docs", link[2])
-			tests[dir] = append(tests[dir], link[1])
+		if count == 0 {
+			t.Fatalf("internals.yaml lists no test for %q", entry.ReliesOn)
 		}
 	}
 	return tests

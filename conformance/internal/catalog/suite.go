@@ -5,6 +5,20 @@
 // A case sets up objects, sends the request under test, and checks its expectations. The first
 // problem ends the case: later requests aren't sent and later expectations are ignored. A problem
 // during setup makes the case inconclusive, since another case tests that request.
+//
+// # Adding a case
+//
+//  1. Find the file for your topic here, or in package keys for idempotency cases.
+//  2. Add a newCase to its list, with an OPERATION/CASE name, a level, the part of the spec that
+//     requires the behavior, a title and the requests; createNamespace/exists is a short example.
+//     Use the must level only if the spec says so.
+//  3. Inject a fault for the case to detect in cmd/server/tests/faulty, for example in
+//     catalog_faults_test.go. A test checks that every case detects at least one.
+//  4. If no other case cites that part of the spec, update the links with
+//     "go test -tags corpus ./conformance -run TestCorpusLinks -update", which needs the public
+//     specs listed in spec/README.md.
+//  5. Run "make conform". The case must pass on our servers and fail on the faulty one. If our
+//     server violates the spec, fix the server rather than the case.
 package catalog
 
 import (
