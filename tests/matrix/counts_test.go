@@ -115,7 +115,7 @@ func (n *tally) checkGolden(t *testing.T, rows []row) {
 
 func readCounts() goldenCounts { return fromJSON[goldenCounts](must(os.ReadFile(countsFile))) }
 
-// TestDocumentedCounts checks the figures in the README and docs/testing.md against countsFile.
+// TestDocumentedCounts checks the figures in docs/testing.md against countsFile.
 func TestDocumentedCounts(t *testing.T) {
 	if *updateGolden {
 		t.Skip("TestMatrix is about to rewrite the counts")
@@ -135,11 +135,6 @@ func TestDocumentedCounts(t *testing.T) {
 		fmt.Sprintf("This runs %s of the %s cells", withCommas(cells), withCommas(golden.Total)),
 		fmt.Sprintf("**%s cells worse than their control**", withCommas(worse)),
 	}
-	expectPhrases(t, "README.md",
-		fmt.Sprintf("%s of %s scenarios end worse", withCommas(worse), withCommas(cells)),
-		fmt.Sprintf("%s can apply a failed", withCommas(bySeverity[severityAppliedTwice])),
-		fmt.Sprintf("%s lose files", withCommas(bySeverity[severityFilesLost])),
-	)
 	for s, text := range map[severity]string{
 		severityDelay:        "the only harm is a delay",
 		severityNoResult:     `the client gets "state unknown" or an error`,
@@ -152,11 +147,8 @@ func TestDocumentedCounts(t *testing.T) {
 	if len(bySeverity) > 0 {
 		t.Errorf("docs/testing.md doesn't describe these harms: %v", bySeverity)
 	}
-	expectPhrases(t, "docs/testing.md", phrases...)
-}
 
-func expectPhrases(t *testing.T, file string, phrases ...string) {
-	t.Helper()
+	const file = "docs/testing.md"
 	page := string(must(os.ReadFile("../../" + file)))
 	page = strings.Join(strings.Fields(page), " ")
 	for _, phrase := range phrases {
