@@ -5,7 +5,7 @@ groups:
       - alert: OncebergDown
         # Every node exports this metric from startup. Unlike "up", it needs no job name and also
         # detects vanished targets. The first clause catches one catalog among several; the second
-        # has no time limit.
+        # has no time limit. If you remove one of several catalogs, the alert clears after a day.
         expr: >-
           (group by (job) (last_over_time(onceberg_catalog_reports_total[1d]))
           unless group by (job) (onceberg_catalog_reports_total))

@@ -51,14 +51,20 @@ func (s *Settings) serverKeys() []Key {
 		{
 			"shutdown-timeout", "PT25S",
 			durationValue{&s.ShutdownTimeout, time.Millisecond, day},
-			"how long in-flight requests have to finish at shutdown",
+			"how long in-flight requests have to finish at shutdown; a client that stops reading its response could delay this, " +
+				"so it is always disconnected after half this time or PT30S, whichever is shorter",
 		},
 		{
 			"shutdown-delay", "",
 			optionalDurationValue{&s.ShutdownDelay},
-			"how long to keep accepting requests after SIGTERM while /readyz fails, counted toward shutdown-timeout; if empty, up to PT5S",
+			"how long to keep accepting requests after SIGTERM while /readyz fails, counted toward shutdown-timeout; " +
+				"if empty, a quarter of shutdown-timeout, up to PT5S",
 		},
-		{"compress-responses", "true", boolValue{&s.CompressResponses}, "gzip large responses for clients that accept it"},
+		{
+			"compress-responses", "true",
+			boolValue{&s.CompressResponses},
+			"gzip responses of 32 KiB or more for clients that accept it; disable on a fast network to save CPU",
+		},
 		{"tls.cert", "", stringValue{&s.TLS.Cert, "file"}, "PEM file with the certificate chain; set with tls.key to serve HTTPS"},
 		{"tls.key", "", stringValue{&s.TLS.Key, "file"}, "PEM file with the certificate's private key"},
 		{"log.level", "info", choiceValue{&s.Log.Level, []string{"debug", "info", "warn", "error"}}, "minimum log level"},
@@ -69,9 +75,21 @@ func (s *Settings) serverKeys() []Key {
 			urlValue{&s.Tracing.Endpoint},
 			"OTLP/HTTP endpoint for traces, such as http://localhost:4318; if empty, no traces are sent",
 		},
-		{"limits.updates", "100000", intValue{&s.Limits.Updates, 1, 1 << 30}, "maximum number of updates per commit or transaction"},
-		{"limits.depth", "100", intValue{&s.Limits.Depth, 1, 1000}, "maximum nesting depth of schema types and request JSON"},
-		{"limits.properties", "20000", intValue{&s.Limits.Properties, 1, 1 << 30}, "maximum number of properties per request"},
+		{
+			"limits.updates", "100000",
+			intValue{&s.Limits.Updates, 1, 1 << 30},
+			"maximum number of updates per commit or transaction, and of elements in any JSON array in a request",
+		},
+		{
+			"limits.depth", "100",
+			intValue{&s.Limits.Depth, 1, 1000},
+			"maximum nesting depth of schema types in requests that create or update tables or views",
+		},
+		{
+			"limits.properties", "20000",
+			intValue{&s.Limits.Properties, 1, 1 << 30},
+			"maximum number of entries in each property map or other JSON object in a request",
+		},
 		{
 			"limits.manifests", "100000",
 			intValue{&s.Limits.Manifests, 1, 1 << 30},
@@ -85,12 +103,13 @@ func (s *Settings) serverKeys() []Key {
 		{
 			"limits.large-body", "16 MiB",
 			sizeValue{&s.Limits.LargeBody, 1 << 30},
-			"maximum body size for requests that create or update tables or views, or plan scans",
+			"maximum body size for requests that create or update tables or views, plan scans, or report metrics",
 		},
 		{
 			"limits.work", "128 MiB",
 			sizeValue{&s.MaxWork, 1 << 40},
-			"maximum total size of in-flight request bodies and metadata; beyond it, large requests wait briefly and then get 503",
+			"maximum total size of in-flight request bodies and metadata, half for each; " +
+				"beyond it, requests with over 64 KiB of either wait briefly and then get 503",
 		},
 	}
 }
@@ -112,11 +131,12 @@ func (s *Settings) authKeys() []Key {
 		{
 			"auth.token-key-file", "",
 			stringValue{&a.TokenKeyFile, "file"},
-			"file with the signing secret for tokens from POST /v1/oauth/tokens, shared by all nodes; if empty, each process generates its own",
+			"file with the signing secret for tokens from POST /v1/oauth/tokens, shared by all nodes; " +
+				"if empty, a token works only on the node that issued it, until that node restarts",
 		},
 		{"auth.token-lifetime", "PT1H", durationValue{&a.TokenLifetime, time.Second, 366 * day}, "how long tokens from POST /v1/oauth/tokens are valid"},
 		{"auth.oidc.issuer", "", urlValue{&a.OIDC.Issuer}, "OpenID issuer, exactly as it appears in the iss claim"},
-		{"auth.oidc.audience", "", stringValue{&a.OIDC.Audience, "text"}, "accepted token audience"},
+		{"auth.oidc.audience", "", stringValue{&a.OIDC.Audience, "text"}, "accepted token audience; may contain commas"},
 		{"auth.oidc.audiences", "", joinedListValue{stringValue{&a.Audiences, "names"}}, "additional accepted audiences, comma-separated"},
 		{
 			"auth.oidc.jwks-url", "",
@@ -128,11 +148,16 @@ func (s *Settings) authKeys() []Key {
 			durationValue{&a.OIDC.ClockSkew, time.Millisecond, time.Hour},
 			"maximum clock skew between the issuer and the server",
 		},
-		{"auth.oidc.principal-claim", "sub", stringValue{&a.OIDC.PrincipalClaim, "text"}, "token claim that identifies the principal"},
+		{
+			"auth.oidc.principal-claim", "sub",
+			stringValue{&a.OIDC.PrincipalClaim, "text"},
+			"token claim that identifies the principal; choose one that never changes",
+		},
 		{
 			"auth.oidc.groups-claim", "groups",
 			stringValue{&a.GroupsClaim, "text"},
-			"token claim that lists the groups for auth.rules-file, such as realm_access.roles",
+			"token claim that lists the groups for auth.rules-file, such as realm_access.roles (nested) or https://example.com/groups; " +
+				"a string is one group, except that scope and scp are split on spaces; a token without the claim has no groups",
 		},
 		{
 			"auth.rules-file", "",
@@ -153,7 +178,8 @@ func (s *Settings) catalogKeys() []Key {
 		{
 			"catalog.dsn", "",
 			dsnValue{&c.SQL.DSN},
-			"catalog database: postgres://, mysql://, or sqlite: with a path; if empty, SQLite in data-folder",
+			"catalog database: postgres://, mysql://, or sqlite: with a path; if empty, SQLite in data-folder; " +
+				"to change how long SQLite waits for a lock, add _pragma=busy_timeout(MILLISECONDS), since _busy_timeout has no effect",
 		},
 		{"catalog.user", "", stringValue{&c.SQL.User, "text"}, "database user; overrides the one in the DSN"},
 		{
@@ -161,7 +187,12 @@ func (s *Settings) catalogKeys() []Key {
 			secretValue{&c.SQL.Password},
 			"database password; overrides the one in the DSN; never shown or logged",
 		},
-		{"catalog.max-pool-size", "10", intValue{&c.SQL.MaxPoolSize, 1, 1 << 16}, "maximum number of database connections"},
+		{
+			"catalog.max-pool-size", "10",
+			intValue{&c.SQL.MaxPoolSize, 1, 1 << 16},
+			"maximum number of database connections, including one for /readyz and one for heartbeats, " +
+				"so that a busy node stays ready and keeps its keys; a value below 4 is exceeded by up to two",
+		},
 		{
 			"catalog.warehouse", "",
 			stringValue{&c.Warehouse, "location"},
@@ -175,7 +206,9 @@ func (s *Settings) catalogKeys() []Key {
 		{
 			"catalog.io", "",
 			mapValue{&c.IO},
-			"iceberg-go properties for object store access, such as s3.region=eu-central-1; values are never shown or logged",
+			"iceberg-go properties for object store access, such as s3.region=eu-central-1; values are never shown or logged; " +
+				"a comma is a separator only before a property name, so gcs.jsonkey needs no escaping; " +
+				`for ambiguous values, pass a JSON object such as {"name": "a,b=c"}`,
 		},
 		{
 			"catalog.warehouses", "warehouse",

@@ -39,7 +39,8 @@ func (s *Settings) storageKeys() []Key {
 		{
 			"catalog.vending.lifetime", "PT1H",
 			durationValue{&v.Lifetime, 15 * time.Minute, 12 * time.Hour},
-			"how long vended credentials are valid",
+			"how long vended credentials are valid, from PT15M to PT12H; " +
+				"AWS allows at most the role's maximum session duration, or PT1H if the server itself runs under a role",
 		},
 		{
 			"catalog.vending.sts-endpoint", "",

@@ -15,8 +15,8 @@ type Limits struct {
 	Updates int
 	// Depth is the maximum nesting of types in a schema.
 	Depth int
-	// Properties is the maximum number of properties in a request, and of fields in any JSON
-	// object.
+	// Properties is the maximum number of entries in each property map or other JSON object in a
+	// request.
 	Properties int
 	// Manifests is the maximum number of manifests in a snapshot for which the server plans scans.
 	Manifests int

@@ -74,7 +74,9 @@ func newRootCommand(build Build) *cobra.Command {
 		Long: "server is an Iceberg REST catalog. Without a command, it runs serve.\n\n" +
 			"Settings come from flags, environment variables (such as ONCEBERG_IDEMPOTENCY_KEY_LIFETIME)\n" +
 			"and a YAML file, in that order of precedence. Write durations in ISO 8601 (PT30S, P7D) or with\n" +
-			"a unit (30s, 5m).",
+			"a unit (30s, 5m). Sizes are in bytes unless they have a unit (16 MiB).\n\n" +
+			"Relative paths in the YAML file are resolved against its directory. Startup fails on an invalid\n" +
+			"value, or on an unknown setting or ONCEBERG_ variable.",
 		Example: "  server --idempotency.enabled\n" +
 			"  server serve --config server.yaml\n" +
 			"  ONCEBERG_LISTEN=0.0.0.0:8181 server config",
@@ -112,7 +114,9 @@ func newConfigCommand(file *string) *cobra.Command {
 		Use:   "config",
 		Short: "Print the configuration with secrets masked",
 		Long: "config prints the configuration that serve would use, as YAML, with secrets masked. Comments\n" +
-			"show where each non-default value came from.",
+			"show where each non-default value came from.\n\n" +
+			"DSNs are shown without their password and parameters. If it is unclear where the password ends,\n" +
+			"the whole DSN is hidden; percent-encode the password or move it to catalog.password.",
 		Example: "  server config --config server.yaml",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -20,9 +20,19 @@ func newMigrateCommand(file *string) *cobra.Command {
 			"idempotency.sql.dsn, which defaults to the catalog database. Multiple processes can run it\n" +
 			"concurrently. With --print, it prints the SQL without connecting to a database.\n\n" +
 			"If catalog.vending.role is set, it also checks table directories (such as write.data.path) that\n" +
-			"were configured under an earlier release, and lists those that vended credentials will not\n" +
+			"were set without a role or by an earlier release, and lists those that credentials will not\n" +
 			"cover. It fails if a directory's storage is unavailable, but only warns if its own storage\n" +
-			"credentials are missing or rejected.",
+			"credentials are missing or rejected. It rejects a directory that:\n\n" +
+			"  - overlaps a directory of a table in another namespace, or another table's or view's location\n" +
+			"  - contains the warehouse or a namespace's location\n" +
+			"  - contains an unknown table's metadata files, or lies in a directory that does\n" +
+			"  - contains files but none that the table uses, or more than 50,000 files\n\n" +
+			"Migrations can add tables, on which the server's user needs SELECT, INSERT, UPDATE and DELETE.\n" +
+			"On PostgreSQL, each migration is a transaction that waits at most one second for a lock; if a\n" +
+			"running backup makes it fail, rerun it afterward.\n\n" +
+			"Run the printed SQL for PostgreSQL with psql -v ON_ERROR_STOP=1, and set search_path first:\n" +
+			"unlike migrate, the script doesn't stop if it would hide a catalog in a later schema. For\n" +
+			"seekdb, which lacks the ascii character set, replace ascii with utf8mb4.",
 		Example: "  server migrate --catalog.dsn postgres://catalog@db/catalog\n" +
 			"  server migrate --print --catalog.dsn mysql:",
 		Args: cobra.NoArgs,

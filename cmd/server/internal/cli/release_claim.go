@@ -20,7 +20,12 @@ func newReleaseClaimCommand(file *string) *cobra.Command {
 			"No files are deleted, so if the directory overlaps another table, that table's readers gain\n" +
 			"access to them. A directory that holds files from any of its table's snapshots cannot be\n" +
 			"released. Other namespaces can use the directory once the last credentials for it expire, or\n" +
-			"after a second release-claim.",
+			"after a second release-claim.\n\n" +
+			"To take a table out of a shared directory:\n\n" +
+			"  1. Move the table to another directory.\n" +
+			"  2. Rewrite its data files and manifests, and expire older snapshots.\n" +
+			"  3. Release the old directory. This fails if any manifest is unreadable.\n" +
+			"  4. Delete the table's files from the old directory.",
 		Example: "  server release-claim --config server.yaml 019b2c6e-79b0-7cc3-98c4-dc0c0c07398f\n" +
 			"  server release-claim --config server.yaml s3://lake/warehouse/orders-2024",
 		Args: cobra.ExactArgs(1),

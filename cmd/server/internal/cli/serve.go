@@ -22,7 +22,12 @@ func newServeCommand(build Build, file *string) *cobra.Command {
 		Short: "Run the server (the default command)",
 		Long: "serve prints its address and runs until SIGINT or SIGTERM, then gives in-flight requests up to\n" +
 			"shutdown-timeout to finish. A second signal stops it immediately. Files named in the auth and\n" +
-			"tls settings are reloaded about two seconds after they change, or immediately on SIGHUP.",
+			"tls settings are reloaded about two seconds after they change, or immediately on SIGHUP.\n\n" +
+			"Reloading also works on Kubernetes volumes. A new certificate takes effect once it matches the\n" +
+			"private key. All other settings require a restart.\n\n" +
+			"The tokens and clients files can be UTF-8, UTF-16 or Windows-1252, with any line endings. A #\n" +
+			"at the start of a line or after a space begins a comment, except that a mid-line # followed by\n" +
+			"a digit is part of the principal, as in \"worker #2\".",
 		Example: "  server serve --listen 127.0.0.1:0 --idempotency.enabled",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
