@@ -12,7 +12,7 @@ import (
 )
 
 // This file describes in words how the guard handles a retry of each operation. See
-// docs/library/semantics.md for the rare cases.
+// docs/how-a-retry-works.md for the rare cases.
 
 // resolve returns the rule as the guard interprets it.
 func (op Operation) resolve() iceberg.Rule {
