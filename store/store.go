@@ -25,8 +25,8 @@
 // # Implementing a minimal store
 //
 // A store must implement Store and populate every Record field. It may ignore Claim.NoTakeover and,
-// in Reserve, Claim.Retry. Transactional, Exclusive and Durable are optional. Each field and
-// interface documents the consequences of omitting it.
+// in Reserve, Claim.Retry. Transactional, Exclusive, Durable and OutageDetector are optional. Each
+// field and interface documents the consequences of omitting it.
 //
 // After a lost attempt, the guard relies on three Record fields to decide whether the retry may
 // run:

@@ -1,5 +1,13 @@
 // Command app is an ordinary Echo application that also serves an Iceberg catalog from its own
 // PostgreSQL tables. See docs/library/handlers.md for a walkthrough.
+//
+// To try it, point APP_DSN at an empty PostgreSQL database and run this in a clone of onceberg:
+//
+//	$ export APP_SECRET=only-for-a-trial
+//	$ go run ./examples/app -folder /tmp/tables &
+//	$ token=$(go run ./examples/app -token-for ana)
+//	$ curl http://127.0.0.1:8080/api/v1/namespaces -H "Authorization: Bearer $token"
+//	{"namespaces":[],"next-page-token":null}
 package main
 
 import (

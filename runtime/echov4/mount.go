@@ -29,12 +29,45 @@ type Middlewares map[*runtime.Operation][]echo.MiddlewareFunc
 // Values stored with c.Set(name, value) are available to API functions as ctx.Value(name). In group
 // and per-operation middleware, c.Param returns the same decoded names that the function receives.
 //
-// If a function returns an error other than a *runtime.Error, your HTTPErrorHandler chooses the
-// status. It runs before your middleware sees the error, because the guard stores the response
-// first.
-//
 // Mount panics if an API function would replace an existing route in the group, or if middlewares
 // names an operation that is not in routes.
+//
+// # Overlapping routes
+//
+// When a request matches two routes, Echo compares them from left to right and prefers a static
+// segment to a parameter. The catalog therefore gets /api/v1/namespaces/members even if you serve
+// /api/v1/:org/members, but your own /api/v1/namespaces/mine would shadow a namespace called
+// "mine". Mount panics only for a route with the same method and path, ignoring parameter names, as
+// one of your functions or GET /v1/config.
+//
+// # Unknown paths
+//
+// An unknown method or path gets 400 "No route for request" if the path starts with an operation's
+// full path, as /api/v1/namespaces/sales/nope does, because clients would read a 404 as a missing
+// table. Other unknown paths go to your error handler, or also get the 400 if you have no routes of
+// your own. To see the 400 for a path outside /api/v1, Echo's RequestLogger needs its HandleError
+// option.
+//
+// # Your own error types
+//
+// If a function returns an error other than a *runtime.Error, your HTTPErrorHandler chooses the
+// status and can add headers. The guard rolls back and sends that status in Iceberg's format, or
+// 500 if it isn't an error status. Your middleware then receives the error.
+//
+//   - Map errors in the error handler. The guard stores a mutation's response before middleware
+//     sees the error, so middleware can only turn a 500 into a 503 or 504, as ContextTimeout does.
+//   - The error handler runs before the transaction ends, so it must not wait on the database.
+//   - A 4xx uses the error handler's message unless it includes the error's own text, which might
+//     contain a secret and is only logged.
+//   - An outage must never produce a 4xx, because the guard stores most of them. If the error
+//     handler maps all unknown errors to a 4xx, a mutation may get 500 instead. The guard detects
+//     that by calling it once with its own error. An *echo.HTTPError always keeps its 4xx.
+//   - In two-phase mode, a 4xx must mean that the function changed nothing. Timeouts and broken
+//     connections therefore remain 500s, as may errors with a StatusCode method, which some SDKs
+//     return.
+//   - A GET or HEAD that returns a driver's error, wrapped or not, during an outage of the store's
+//     database gets 503. To override that, return a *runtime.Error, or choose a status other than
+//     500 in the error handler or middleware.
 func Mount(e *echo.Echo, group *echo.Group, routes []codec.Route, middlewares ...Middlewares) {
 	m := mountOn(e, group, routes, middlewares)
 	m.RefuseConflicts()

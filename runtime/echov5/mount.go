@@ -35,6 +35,10 @@ type Middlewares map[*runtime.Operation][]echo.MiddlewareFunc
 //
 // Mount panics if an API function would replace an existing route in the group, or if middlewares
 // names an operation that is not in routes.
+//
+// [github.com/onceberg/onceberg/runtime/echov4.Mount] describes overlapping routes, unknown paths
+// and your own error types. On Echo 5, a RequestLogger that you add to a group or after Mount also
+// needs its HandleError option to see the 400 for an unknown path.
 func Mount(e *echo.Echo, group *echo.Group, routes []codec.Route, middlewares ...Middlewares) {
 	m := mountOn(e, group, routes, middlewares)
 	m.RefuseConflicts()

@@ -1,7 +1,11 @@
 // Package sqlguard sets up a guard backed by a SQL database in a single call. It creates or
 // upgrades the records table and purges expired records in the background.
 //
-// For more control, use packages sqlstore and purge with runtime.NewGuard.
+// If your database user can't create tables, print the SQL with [sqlstore.PrintMigrations] and have
+// an administrator run it.
+//
+// To set other options, such as the pool size, open a store with package sqlstore and pass it to
+// [runtime.NewGuard]. You must then run your own purge.Purger to delete expired records.
 package sqlguard
 
 import (

@@ -24,6 +24,46 @@
 // The transaction can still roll back after the mutation succeeds, for example because of a
 // deadlock. Use [OnRollback] to undo side effects outside the database.
 //
+// # Nested and concurrent use
+//
+// RunInTx, BeginTx, GORM's Transaction, and pgx.BeginFunc on pgxtx.Join create savepoints. Locks,
+// local settings and deferred constraints last until the store commits, and ReadOnly has no effect.
+//
+// [DB] and [Join] serialize concurrent statements, but concurrent nested transactions can fail. If
+// one statement aborts the transaction, the other goroutines get errors that wrap the original.
+// Wait for all of them to finish before mapping the error to an HTTP status.
+//
+// A goroutine that outlives the mutation should use Join with context.WithoutCancel. Its statements
+// run on the pool after a commit and fail after a rollback, and an unfinished nested transaction is
+// rolled back. With DB, the commit waits only for writes that were already issued, so an unfinished
+// RunInTx is partially committed. In both cases, rejected statements are logged.
+//
+// In bun hooks, event.DB and query.DB() refer to the pool rather than the transaction. On SQLite, a
+// hook that uses them during the transaction deadlocks until its context ends.
+//
+// # Statements while rows are open
+//
+// You can run a statement while iterating over rows on [Join], on SQLite, and on any PostgreSQL
+// pool from sqlstore.OpenDB. On PostgreSQL, the remaining rows are first read into memory. Rows
+// from pgxtx.DB must always be closed first.
+//
+// On your own pgdriver pool, the remaining rows are dropped, with a warning on [DB] and silently on
+// [Tx]. On MySQL and on your own pgx or lib/pq pool, the statement fails, and pgx can panic. The
+// result of QueryRowContext counts as open until you call Scan.
+//
+// # Your own pool
+//
+// Declare the pool's size with SetMaxOpenConns so that the store doesn't have to probe for it. The
+// store uses the pool in the background, so close the store first.
+//
+// pgdriver ignores context cancellation, so a blocked call returns only at the context deadline or
+// the driver's read timeout. Bound the wait with pgdriver.WithReadTimeout, or open the pool with
+// sqlstore.OpenDB, which honors cancellation.
+//
+// Behind PgBouncer in transaction mode, turn off pgx's statement cache with
+// default_query_exec_mode=exec unless PgBouncer has max_prepared_statements set, which is the
+// default since 1.24.
+//
 // # Time
 //
 // Leases and expiry use only the database clock, so clock skew between nodes doesn't matter. If a
@@ -55,7 +95,8 @@
 //     minutes, the store never dedicates a connection from your pool to lease renewals, whatever
 //     the pool's size, because an abandoned reservation would tie it up for the whole lease.
 //   - The retry reaches a node in two-phase mode, which doesn't read heartbeats.
-//   - On SQLite, a long transaction holds the write lock and blocks heartbeats.
+//   - On SQLite, another transaction holds the write lock, which may be blocking heartbeats. The
+//     wait ends early if the lock becomes free.
 //
 // A node that stops sending heartbeats may be paused rather than crashed. If it resumes after a
 // retry has taken over the key, the store cancels the mutation's context and rolls back its

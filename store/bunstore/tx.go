@@ -24,8 +24,8 @@ import (
 //
 // Changes become visible only after the mutation returns, so lock rows with FOR UPDATE rather than
 // a mutex. The result is a single transaction on a single connection: use it from one goroutine at
-// a time, close rows before the next statement, and return any statement errors. See
-// docs/library/transactions.md for what else is supported.
+// a time, close rows before the next statement, and return any statement errors. See the package
+// documentation for what else is supported.
 //
 // Within a transaction, calling BeginTx or RunInTx on the result creates a savepoint, and bun
 // ignores their options. bun also passes the RunInTx callback a different context, which has no
@@ -71,8 +71,13 @@ func Tx(ctx context.Context) (*sql.Tx, error) {
 // begun without a mutation's context rejects statements that use one.
 //
 // Inside a mutation, the result doesn't behave like a pool: it has a single connection, and its
-// changes become visible only after the mutation returns. See docs/library/transactions.md for the
-// differences.
+// changes become visible only after the mutation returns. It also differs in these ways:
+//
+//   - Statements run in the store's database even if you joined another pool, which logs a warning.
+//   - SetMaxOpenConns on the result doesn't limit mutations, and logs a warning.
+//   - Conn.Raw doesn't expose the driver's connection.
+//   - lib/pq's CopyIn requires [Tx], and scanning an array requires a sql.Scanner.
+//   - Queries buffer all their rows.
 //
 // Calling BeginTx in a mutation creates a savepoint, and Rollback undoes every statement since that
 // savepoint. If any of them ran outside the transaction that BeginTx returned, the store fails the

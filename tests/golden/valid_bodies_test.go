@@ -16,7 +16,7 @@ import (
 )
 
 // TestHeavyValidBodiesArriveUnchanged checks that a body that an independent validator accepts
-// reaches the function unchanged, unless "Names in bodies" in docs/library/handlers.md says that it
+// reaches the function unchanged, unless "Names in bodies" in runtime/codec/doc.go says that it
 // is rejected. That doesn't depend on the base path or the key. The -first-spec flag sets the seed.
 func TestHeavyValidBodiesArriveUnchanged(t *testing.T) {
 	t.Parallel()

@@ -153,7 +153,7 @@ func TestConflictWithApplicationRouteIsReported(t *testing.T) {
 	})
 }
 
-// TestRoutePrecedence checks the rules in docs/library/handlers.md for the application's own
+// TestRoutePrecedence checks the rules documented on echov4.Mount for the application's own
 // routes and for unknown paths.
 func TestRoutePrecedence(t *testing.T) {
 	const team, catalog, unknown = "404 ", "501 ", "400 BadRequestException: No route"

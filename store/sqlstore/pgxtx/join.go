@@ -23,8 +23,7 @@ type Pool interface {
 // fails. All other calls run on pool.
 //
 // Inside a mutation, the result doesn't behave like a pool: it has a single connection, and its
-// changes become visible only after the mutation returns. See docs/library/transactions.md for the
-// differences.
+// changes become visible only after the mutation returns. See bunstore.Join for the differences.
 //
 // Concurrent statements in a mutation are serialized. Queries and batches read all their rows up
 // front, so other statements can run while you iterate. Only CopyFrom, large objects and direct use
