@@ -1,4 +1,5 @@
-# Tests an Iceberg REST server's Idempotency-Key support or its catalog operations:
+# Tests an Iceberg REST server's Idempotency-Key support or its catalog operations. The action
+# downloads a release binary, and none has been published yet. Once one is, use it like this:
 #
 #   - uses: onceberg/onceberg/deploy/conform@main
 #     with:
