@@ -20,7 +20,7 @@ func newCopyWithoutDescriptionsCommand() *cobra.Command {
 		Short: "Copy a spec without its descriptions and examples",
 		Long: "import copies the interface that a spec defines: paths, operations, parameters,\n" +
 			"schemas, statuses, media types and security. It leaves out descriptions, summaries,\n" +
-			"examples, comments and extensions.",
+			"examples, comments and extensions, and bundles a multi-file spec into one file.",
 		Example: "  gen import --from rest-catalog-open-api.yaml \\\n" +
 			"      --source https://github.com/apache/iceberg/blob/0e7a36d48f/open-api/rest-catalog-open-api.yaml",
 		Args: cobra.NoArgs,

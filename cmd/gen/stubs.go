@@ -19,6 +19,10 @@ func newStubsCommand(c *config) *cobra.Command {
 			"Server type, its API method, a method that mounts it, and a test.\n\n" +
 			"The files are yours: stubs never edits or overwrites one. A later run skips the operations\n" +
 			"that have a method, and prints the lines to add to API.\n\n" +
+			"You can rename or move the type and its methods: stubs recognizes the server by the method\n" +
+			"that returns the generated API, and an operation by its input type or its entry in API.\n\n" +
+			"DIR can be an existing package, including main. If it has a Server struct without embedded\n" +
+			"fields, the methods go there. Where a name is taken, stubs picks another, such as APIServer.\n\n" +
 			"It takes the same settings and flags as generate, and the generated code must be up to date.",
 		Example: "  gen stubs --dir server createNamespace dropNamespace\n" +
 			"  gen stubs --dir server --all",

@@ -1,5 +1,5 @@
 // Command orders is a small in-memory server for a spec other than Iceberg's. See
-// docs/generator/other-apis.md for a walkthrough.
+// docs/generator/other-apis.md for how the guard treats such APIs.
 package main
 
 import (

@@ -46,12 +46,15 @@ const (
 // StatedRule is an entry of the "rules" setting, in which a project declares what an operation
 // does.
 type StatedRule struct {
-	// Effect and Name are as in runtime.Rule. Name's default depends on the effect.
+	// Effect is as in runtime.Rule.
 	Effect string `yaml:"effect"`
-	Name   string `yaml:"name"`
+	// Name is where the request names its object: "path", "body", "source-and-destination" or
+	// "table-changes". The default depends on the effect.
+	Name string `yaml:"name"`
 	// Load is the operationId of the GET operation that returns the object.
 	Load string `yaml:"load"`
-	// UUID is as in runtime.Rule. It defaults to the metadata property named after the object.
+	// UUID is the property of the load's "metadata" that identifies the object. It defaults to the
+	// one named after the object.
 	UUID string `yaml:"uuid"`
 }
 

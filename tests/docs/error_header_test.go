@@ -14,7 +14,9 @@ import (
 	"github.com/onceberg/onceberg/store/memory"
 )
 
-// addErrorHeaders is the middleware in docs/generator/other-apis.md.
+// addErrorHeaders is the Echo v4 middleware that docs/generator/other-apis.md links to. It sees the
+// final status, even on a replay. On other routers, wrap the http.ResponseWriter and set the header
+// in WriteHeader.
 func addErrorHeaders(next echo.HandlerFunc) echo.HandlerFunc {
 	return func(c echo.Context) error {
 		response := c.Response()
