@@ -14,9 +14,9 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/manual"
 )
 
-// TestStarterUpgrade follows docs/upgrade.md and docs/upgrade-older.md with each release's starter
-// server. The user adds tokens and permissions before the first commit, so Git history cannot tell
-// those lines from the generated ones.
+// TestStarterUpgrade follows docs/upgrade.md with each release's starter server, which applies the
+// files in docs/patches. The user adds tokens and permissions before the first commit, so Git
+// history cannot tell those lines from the generated ones.
 func TestStarterUpgrade(t *testing.T) {
 	t.Parallel()
 	for _, starter := range []struct {
@@ -48,28 +48,37 @@ func TestStarterUpgrade(t *testing.T) {
 			p.checkDataAndPermissions()
 
 			if starter.upgrade != nil {
+				p.Machine = strings.NewReplacer("../onceberg", "'"+current.source+"'", "53398fde", p.release.commit)
 				starter.upgrade(p)
 				p.checkDataAndPermissions()
 			}
-			p.Follow(manual.Between(t, manual.Read(t, current.source, "docs/upgrade.md"), "### Verify access control", "\n## "))
+			p.Follow(p.upgradeSteps("### Verify access control", "\n## "))
 			p.checkPromisedFeatures()
 		})
 	}
 }
 
-// upgradeSteps returns the part of docs/upgrade-older.md between from and to.
+// upgradeSteps returns the part of docs/upgrade.md between from and to.
 func (p *starterProject) upgradeSteps(from, to string) string {
-	return manual.Between(p.t, manual.Read(p.t, current.source, "docs/upgrade-older.md"), from, to)
+	return manual.Between(p.t, manual.Read(p.t, current.source, "docs/upgrade.md"), from, to)
+}
+
+// checkConflict checks that the first command in steps fails because of file, and changes nothing.
+func (p *starterProject) checkConflict(steps, file string) {
+	command := p.Machine.Replace(manual.Step.FindStringSubmatch(steps)[3])
+	p.Run("git add -A\nif " + command + "then exit 1; fi\ngit diff --exit-code")
+	if !strings.Contains(p.Output, file) {
+		p.t.Errorf("want a conflict in %s, got:\n%s", file, p.Output)
+	}
 }
 
 // patch applies the page's patch, after checking that it won't overwrite a line that the user
 // edited.
 func (p *starterProject) patch() {
 	steps := p.upgradeSteps("### Patch a 0.6 server", "\n### ")
-	command := manual.Step.FindStringSubmatch(steps)[3]
 	views := manual.Read(p.t, p.Folder, "views.go")
 	p.Save("views.go", strings.Replace(views, "s.files.NewLocation()", `s.files.NewLocation()+"-view"`, 1))
-	p.Run("git add -A\nif " + command + "then exit 1; fi\ngit diff --exit-code")
+	p.checkConflict(steps, "views.go")
 
 	// A line added at the top of a patched function, such as an authorization check, doesn't block
 	// the patch.
@@ -89,10 +98,10 @@ func (p *starterProject) patchCreation() {
 		ownLine   = "\t// The owner added this line.\n"
 	)
 	steps := p.upgradeSteps("### Patch a 0.7 or 0.8 server", "\n### ")
-	command := manual.Step.FindStringSubmatch(steps)[3]
 	views := manual.Read(p.t, p.Folder, "views.go")
 	p.Save("views.go", strings.Replace(views, `["location"]`, `["view-location"]`, 1))
-	p.Run("git add -A\nif " + command + "then exit 1; fi\ngit diff --exit-code\ntest ! -e create.go")
+	p.checkConflict(steps, "views.go")
+	p.Run("test ! -e create.go")
 
 	p.Save("views.go", strings.Replace(views, firstLine, ownLine+firstLine, 1))
 	p.Follow(steps)
@@ -138,7 +147,6 @@ func (p *starterProject) move() {
 	moveAside := manual.Step.FindStringSubmatch(p.upgradeSteps(heading, newServer))[3]
 	p.Run("if " + strings.ReplaceAll(moveAside, "../onceberg", "no-clone") + "then exit 1; fi\ntest -e server.go")
 
-	p.Machine = strings.NewReplacer("../onceberg", "'"+current.source+"'", "53398fde", p.release.commit)
 	p.Follow(p.upgradeSteps(heading, newServer))
 	p.Run("mv internal _old")
 	p.Follow(p.upgradeSteps(newServer, ownChanges))
@@ -161,7 +169,7 @@ func (p *starterProject) move() {
 	if strings.Contains(changes, "+\treadTokens()") {
 		p.Edit("main.go", " \tflag.Parse()\n+\treadTokens()\n")
 	}
-	p.Follow(p.upgradeSteps(ownChanges, "\n## "))
+	p.Follow(p.upgradeSteps(ownChanges, "\n### "))
 }
 
 // checkPromisedFeatures checks the features that the page's table promises after the upgrade.
