@@ -28,6 +28,10 @@ func TestDocumentedCode(t *testing.T) {
 			snippet := manual.CodeBlock.FindString(manual.Between(t, text, "\n## Add the guard\n", "\n## "))
 			text = strings.Replace(text, snippet, "", 1)
 		}
+		if page == "docs/generator/other-apis.md" {
+			// TestOtherAPIsPage in package starter runs the opening.
+			_, text, _ = strings.Cut(text, "\n## ")
+		}
 		for _, block := range manual.CodeBlock.FindAllStringSubmatch(text, -1) {
 			if isFollowedByTest(page) || !strings.EqualFold(block[1], "go") {
 				continue

@@ -75,7 +75,7 @@ var pyIceberg = &engine{
 	deletes: func(got response) bool { return got.is(409) },
 }
 
-// goProgram models a Go application that follows docs/engines/client.md.
+// goProgram models a Go application that follows package client's documentation.
 var goProgram = &engine{
 	name: "go", timeout: fallbackTimeout, retry: never, header: http.Header{},
 	deletes: func(got response) bool {
