@@ -13,9 +13,8 @@
 // # Which requests get a key
 //
 // If the server advertises idempotency-key-lifetime in GET /v1/config, Transport adds a key to each
-// mutation that Options.Operations declares idempotent, unless the caller has already set one. For
-// a spec without that endpoint, set Options.KeyLifetime. By default, all other requests are sent
-// once, unchanged.
+// mutation that Options.Operations declares idempotent, unless the caller has already set one. By
+// default, all other requests are sent once, unchanged.
 //
 // Transport picks up the configuration when the caller fetches it. If a mutation comes first,
 // Transport fetches the configuration itself using the mutation's headers; if that fails, RoundTrip
@@ -39,9 +38,9 @@
 //
 // # Servers without keys
 //
-// Mutations are sent once. If the response is missing, incomplete or from a gateway, RoundTrip
-// returns an *Error. A 5xx from the catalog itself is returned as a response, although its outcome
-// is also unknown.
+// Mutations are sent once, and net/http is prevented from resending them. If the response is
+// missing, incomplete or from a gateway, RoundTrip returns an *Error. A 5xx from the catalog itself
+// is returned as a response, although its outcome is also unknown.
 //
 // Because a gateway may close an idle connection just as a request arrives, these mutations avoid
 // HTTP/1 connections that have been idle for half a second. This requires Options.Base to be an
@@ -78,6 +77,21 @@
 // also produce an *Error, because they reject the retry without showing that the first attempt
 // failed.
 //
+// Check for an unknown outcome with [IsStateUnknown]. Then either resend the request with
+// Error.Key, or load the table and look for your change, as cmd/server/examples/clientsafety does.
+//
 // Put authentication in Options.Base so that every attempt gets a valid token. http.Client.Timeout
 // and the context's deadline span all attempts.
+//
+// # Your own spec
+//
+// Only the Iceberg spec has GET /v1/config. For another spec, pass your generated package's
+// Operations and set Options.KeyLifetime to the server's Config.Lifetime. Use that Transport only
+// with that server, since one that ignores keys would apply every retry. Operations that take a key
+// must return JSON or an empty body on success.
+//
+// # Testing
+//
+// Package [github.com/onceberg/onceberg/cmd/server/servertest] starts an in-process catalog that
+// can drop the response to the next request.
 package client

@@ -138,6 +138,16 @@ func measure(tb testing.TB, args []string) cost {
 
 // BenchmarkScaling reports how much more CPU time a spec ten times as large needs. The target ratio
 // is at most 12. The two sizes alternate so that machine load affects both.
+//
+//	go test ./cmd/gen -run '^$' -bench Scaling -benchtime 2x
+//
+// On two cores of a virtual AMD EPYC, the ratios are:
+//
+//	original spec                               gen   gen diff
+//	Iceberg's                                   10.7  9.4
+//	200 operations                              11.2  10.2
+//	100 schemas                                 9.0   10.8
+//	100 operations and 50 schemas, all changed  8.6   10.0
 func BenchmarkScaling(b *testing.B) {
 	for _, c := range scalingCases {
 		old, new := c.specs(b, 1)

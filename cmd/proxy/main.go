@@ -8,7 +8,16 @@
 // If the catalog advertises Idempotency-Key support, the proxy adds a key to every mutation and
 // retries with that key. Otherwise, or if the retries fail, it loads the table to check whether the
 // commit was applied. Metadata that doesn't include the parent of the commit's snapshot is too
-// stale to prove that the commit failed.
+// stale to prove that the commit failed. Package client describes the evidence for each result.
+//
+// A rejection is also checked against the table, because a gateway may have sent the commit twice,
+// but a 401 or 403 on the first attempt is passed on immediately. If the token expires later,
+// DuckDB and PyIceberg get a 401, renew the token and resend the commit. On a catalog with keys,
+// this works for every mutation.
+//
+// The proxy strips uri from the catalog's configuration so that the engine won't bypass it, and
+// logs the value if it differs from --catalog. It writes the --catalog URL into storage settings,
+// so that Spark's executors can reach the catalog.
 //
 // The proxy uses HTTP/1.1 so that a dead connection affects only one request.
 //
@@ -23,9 +32,16 @@
 //   - The engine is retrying the commit itself, or the engine is DuckDB, which would retry it
 //     anyway. To recognize retries, the proxy remembers the last 10,000 commits until it exits.
 //
+// Loading the table can't prove that a drop, rename, createTable or commit without a snapshot was
+// applied, so the proxy never retries these without a key. It returns 502
+// CommitStateUnknownException if the outcome is unknown, or 503 with Retry-After if it couldn't
+// connect. Java clients retry a drop after either, as they do without the proxy.
+//
 // The proxy also retries some other requests after a lost response or a 5xx: every GET and HEAD,
 // scan planning, token and signing requests, and the first request of a CREATE TABLE AS, which
-// doesn't create the table yet.
+// doesn't create the table yet. It passes on a 429, or any response that asks it to wait more than
+// 10 seconds. A 500 may be permanent, so it is passed on after about five seconds of retries. On a
+// stalled connection, a load is retried only after --attempt-timeout.
 //
 // # DuckDB
 //
@@ -37,6 +53,11 @@
 //
 // When the catalog supports keys and DuckDB retries after a 401 or a timeout, the proxy reuses the
 // original request's key.
+//
+// # Testing an engine
+//
+// To test your engine behind the proxy, wrap the write command that you give "conform engine" in
+// tests/clients/engines/through_proxy.sh.
 package main
 
 import (
@@ -90,7 +111,9 @@ func run(ctx context.Context, network network, args []string, stdout, stderr io.
 			"on the same machine as the engine, and point the engine at the URL it prints.\n\n" +
 			"If the catalog supports Idempotency-Key, proxy adds keys and retries. Otherwise it loads the\n" +
 			"table to check whether the commit was applied. It forwards the engine's credentials and needs\n" +
-			"no database. It cannot forward SigV4-signed requests, which AWS Glue and S3 Tables require.",
+			"no database. It cannot forward SigV4-signed requests, which AWS Glue and S3 Tables require.\n\n" +
+			"Connections to the catalog respect HTTPS_PROXY and, on Linux, SSL_CERT_FILE. On SIGTERM,\n" +
+			"in-flight requests get two minutes to finish.",
 		Version: version.String(), Args: cobra.NoArgs, SilenceErrors: true, SilenceUsage: true,
 		RunE: func(*cobra.Command, []string) error {
 			catalog, err := s.validate()
@@ -117,7 +140,7 @@ func run(ctx context.Context, network network, args []string, stdout, stderr io.
 	flags.StringVar(&s.listen, "listen", "127.0.0.1:8182", "loopback `address` to listen on")
 	flags.IntVar(&s.options.MaxAttempts, "attempts", 10, "maximum number of attempts, and of table checks, per request")
 	flags.Var(durations.NewFlag(&s.options.AttemptTimeout, 90*time.Second), "attempt-timeout", "timeout for each attempt that can be retried or checked")
-	flags.Var(durations.NewFlag(&s.options.CheckInterval, 5*time.Second), "check-interval", "how often to check the table while waiting for a response")
+	flags.Var(durations.NewFlag(&s.options.CheckInterval, 5*time.Second), "check-interval", "how often to check the table while waiting for a response; keep it below the engine's timeout")
 	flags.BoolVar(&s.options.DisableKeys, "no-keys", false, "do not use keys, even if the catalog advertises them")
 	flaghelp.OmitBoolValues(command)
 	command.SetArgs(args)

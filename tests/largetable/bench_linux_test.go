@@ -10,6 +10,13 @@ import (
 // BenchmarkLargeTable reports the median CPU time of a request for a 2 MB table. It compares that
 // with a single json.Unmarshal of the snapshot IDs, and with the same request for tables a tenth
 // and ten times the size.
+//
+//	go test ./tests/largetable -run '^$' -bench . -benchtime 31x -cpu 1
+//
+// Before the guard, the client or the proxy forwards a conflict, it loads the table and searches
+// for the commit. With 2,500 snapshots on a virtual AMD EPYC, this adds about 7 ms to the load, or
+// 0.3 times the cost of the json.Unmarshal. A successful commit costs about half as much. Both
+// costs grow linearly with the table's size.
 func BenchmarkLargeTable(b *testing.B) {
 	small := metadataWith(250)
 	medium := metadataWith(2_500)

@@ -12,6 +12,11 @@ import (
 )
 
 // BenchmarkGuardOnEcho measures a commit with an almost empty handler behind Protect, with the in-memory store.
+//
+//	go test ./tests/middleware -run '^$' -bench Guard -benchtime 50000x -count 5
+//
+// On two cores of a virtual AMD EPYC, the median commit takes 5 µs without the guard, 20 µs with no
+// key, and 46 µs with a new key. A replay takes 54 µs, including the guard's call to loadTable.
 func BenchmarkGuardOnEcho(b *testing.B) {
 	const path = "/v1/namespaces/n/tables/t"
 	table := []byte(`{"metadata-location":"m.json","metadata":{"table-uuid":"a"}}`)

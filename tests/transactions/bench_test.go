@@ -11,7 +11,23 @@ import (
 )
 
 // BenchmarkStatement reports the median cost of a step behind the guard, and its ratio to the same
-// step in a plain bun transaction. docs/server/performance.md shows how to run it on a release.
+// step in a plain bun transaction.
+//
+//	go test ./tests/transactions -run '^$' -bench Statement -benchtime 100x
+//
+// On two cores of a virtual AMD EPYC, a plain write takes about 110 µs on PostgreSQL 15 over
+// loopback and 7 µs on SQLite, and the ratios are:
+//
+//	                  write  read  RunInTx with one write
+//	PostgreSQL, DB    1.08   1.07  1.54
+//	PostgreSQL, Join  1.09   1.10  1.21
+//	SQLite, DB        1.42   1.29  5.97
+//
+// To detect a rollback that undoes another goroutine's write, the guard identifies the calling
+// goroutine, which takes 50 to 100 µs. It does so for each bun or GORM savepoint and for each write
+// under one, except for sequential writes with the context of a top-level RunInTx.
+//
+// To measure another commit, copy this directory and internal/testkit/context.go into its checkout.
 func BenchmarkStatement(b *testing.B) {
 	update := func(ctx context.Context, s session) error {
 		_, err := s.(bunSession).db.ExecContext(ctx, "UPDATE items SET id = 0 WHERE id = 0")

@@ -88,6 +88,17 @@ type remoteNode struct {
 
 // BenchmarkDistance reports the number of sequential storage round trips, and of requests that fail
 // or get a wrong result. Each case prepares its tables and returns the work to measure.
+//
+//	go test ./cmd/server/tests/bench -run '^$' -bench Distance -benchtime 1x
+//
+// The server reads or deletes up to 64 files at a time. These are the round trips to MinIO in a
+// single run on two cores of a virtual AMD EPYC; multiply them by your store's latency.
+//
+//	purge a table with 200 commits, and create another table in its place        23
+//	search 500 manifests for imported files                                      10
+//	commit a transaction over 20 tables, while another node changes one of them  1, plus 2 per conflict
+//	commit 30 times to each of 16 tables, and delete their old metadata files    32
+//	plan an incremental scan over 200 snapshots                                  8
 func BenchmarkDistance(b *testing.B) {
 	minio := testminio.Start(b)
 	binary := *otherServer

@@ -126,7 +126,44 @@ func TestDocumentedEngines(t *testing.T) {
 	checkTableRows(t, clientsPage, "What each engine needs", rows)
 }
 
-// TestDocumentedOutcomes compares the tables of the manual with the outcomes that the tests
+// faultTables holds the detailed results that the manual links to. If one changes, also update the
+// summary under "After a lost response" in docs/server/clients.md.
+const faultTables = `
+A gateway answers an applied statement with 503 and Retry-After. Each cell is the worst result across
+INSERT, UPDATE, DELETE and seven kinds of DDL. The catalog without keys is Apache's test server.
+
+| engine | on a catalog without keys | on onceberg with keys | with keys and the proxy |
+|---|---|---|---|
+| Spark with Iceberg 1.12 | **can leave the table unreadable** | succeeds | succeeds |
+| Trino 483 with Iceberg 1.11 | **can leave the table unreadable** | succeeds | succeeds |
+| DuckDB 1.5 | **can leave the table unreadable** | row changes succeed, but DDL can report a false failure | succeeds |
+| PyIceberg 0.12 | reports a false failure | reports a false failure | succeeds |
+
+Our server, with keys enabled, applies an insert of three rows, but the engine gets the response in
+the first column. With the proxy, these inserts succeed even on a catalog without keys.
+
+| response to the commit | Spark | Trino | DuckDB | PyIceberg | all four, with the proxy |
+|---|---|---|---|---|---|
+| the connection breaks | succeeds | false failure | succeeds | false failure | succeeds |
+| half of the response | false failure | false failure | succeeds | false failure | succeeds |
+| 500 | succeeds | false failure | succeeds | false failure | succeeds |
+| 502 | succeeds | false failure | **unreadable** | false failure | succeeds |
+| 503 | succeeds | false failure | succeeds | false failure | succeeds |
+| 503 with Retry-After | succeeds | succeeds | succeeds | false failure | succeeds |
+| a long delay | false failure | succeeds | succeeds | succeeds | succeeds |
+
+The commit doesn't reach the catalog. "Not written" means that the engine reports a failure and the
+table is unchanged.
+
+| fault | Spark | Trino | DuckDB | PyIceberg | all four, with the proxy |
+|---|---|---|---|---|---|
+| the connection breaks first | succeeds | not written | succeeds | not written | succeeds |
+| a gateway returns 502 | succeeds | not written | not written | not written | succeeds |
+| a gateway returns 503 | succeeds | not written | succeeds | not written | succeeds |
+| a gateway returns 503 and Retry-After | succeeds | succeeds | succeeds | not written | succeeds |
+`
+
+// TestDocumentedOutcomes compares faultTables with the outcomes that the tests
 // with real engines expect: TestLostResponses, TestEngines, TestTrino and TestProxy.
 func TestDocumentedOutcomes(t *testing.T) {
 	t.Parallel()
@@ -143,12 +180,12 @@ func TestDocumentedOutcomes(t *testing.T) {
 		{"500", "500"},
 		{"502", "502"},
 		{"503", "503"},
-		{"503-retry-after", "503 with `Retry-After`"},
+		{"503-retry-after", "503 with Retry-After"},
 		{"delay", "a long delay"},
 		{"unapplied-disconnect", "the connection breaks first"},
 		{"unapplied-502", "a gateway returns 502"},
 		{"unapplied-503", "a gateway returns 503"},
-		{"unapplied-503-retry-after", "a gateway returns 503 and `Retry-After`"},
+		{"unapplied-503-retry-after", "a gateway returns 503 and Retry-After"},
 	} {
 		cells := []string{fault[1]}
 		for _, e := range engineRows {
@@ -156,7 +193,7 @@ func TestDocumentedOutcomes(t *testing.T) {
 		}
 		manual = append(manual, tableRow(append(cells, words[succeeds])...)) // RunThroughProxy accepts no other outcome
 	}
-	checkTableRows(t, clientsPage, "After a lost response", manual)
+	checkRows(t, "faultTables", faultTables, manual)
 }
 
 // summaries returns a cell for each setup.
@@ -224,8 +261,14 @@ func tableRow(cells ...string) string { return "| " + strings.Join(cells, " | ")
 // checkTableRows compares the rows of all tables in a section, excluding header rows.
 func checkTableRows(t *testing.T, page, heading string, want []string) {
 	t.Helper()
+	checkRows(t, page+", "+heading, sectionOf(t, page, heading), want)
+}
+
+// checkRows compares the rows of all tables in text, excluding header rows.
+func checkRows(t *testing.T, name, text string, want []string) {
+	t.Helper()
 	var got []string
-	for line := range strings.SplitSeq(sectionOf(t, page, heading), "\n") {
+	for line := range strings.SplitSeq(text, "\n") {
 		if strings.HasPrefix(line, "|-") {
 			got = got[:len(got)-1]
 		} else if strings.HasPrefix(line, "|") {
@@ -233,7 +276,7 @@ func checkTableRows(t *testing.T, page, heading string, want []string) {
 		}
 	}
 	if !slices.Equal(got, want) {
-		t.Errorf("%s, %q has the rows\n%s\nbut the tests expect\n%s", page, heading, strings.Join(got, "\n"), strings.Join(want, "\n"))
+		t.Errorf("%s has the rows\n%s\nbut the tests expect\n%s", name, strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
 }
 
