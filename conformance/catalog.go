@@ -36,13 +36,6 @@ const CatalogSuite = "catalog"
 //     finding.
 //   - Cases for an optional operation are skipped if the server doesn't advertise it or returns 406
 //     or 501. If an advertised operation is missing entirely, only getConfig/endpoints-exist fails.
-//
-// Two groups of cases follow onceberg's design choices:
-//
-//   - updateTable/invalid-* accepts "state unknown" for an invalid snapshot, because the spec
-//     defines no status and the request may be repeating an applied commit.
-//   - updateTable/omit-v1-add-snapshot-* never sends a second append with neither a parent nor a
-//     requirement, so servers are free to reject one. It would hide another writer's rows.
 func RunCatalog(ctx context.Context, target Target, options Options) (*Report, error) {
 	report := &Report{Suite: CatalogSuite, Cases: CatalogCases()}
 	if err := report.run(ctx, target, options, catalog.Cases()); err != nil {

@@ -32,29 +32,6 @@ import (
 // Run runs the idempotency key cases against a server. It returns an error if no case could run,
 // for example because the server is unreachable. Once ctx is done, Run skips the remaining cases,
 // removes its namespaces and returns a partial report.
-//
-// Retries use a new connection, which exposes nodes that don't share their keys. Requests include
-// 63-bit snapshot IDs, non-ASCII text and keys from wrong clocks. Responses are judged as follows:
-//
-//   - A replay must equal the original response or a fresh load of the namespace, table or view
-//     that it returns. It must not pair old metadata with a newer ETag, and it needs storage
-//     credentials if the original had them. A replay of updateProperties may list removed keys as
-//     missing, and a concurrent duplicate may wait or get 503.
-//   - For a table with over 1 MiB of metadata, only a second effect or a 4xx fails.
-//   - A request that is applied but gets a 5xx is retried. A second effect or a 4xx fails the case,
-//     and another 5xx leaves it inconclusive.
-//   - A key that stays busy for Options.RetryTimeout, or keeps getting 500, fails the case if new
-//     keys are processed. The case is inconclusive if the first response never arrived, because a
-//     server may hold a key for a whole lease after a disconnect.
-//
-// Three cases follow onceberg's design choices:
-//
-//   - server/expired-token, a Quality case, requires a 5xx when an applied commit is retried with
-//     an expired token. The spec recommends 401, but clients delete the commit's files after a 4xx.
-//   - For the same reason, */authorization accepts a 5xx for an invalid token sent with an applied
-//     request's key.
-//   - malformed-key accepts other UUID versions for scan plans. The UUIDv7 requirement binds only
-//     clients, and DuckDB sends UUIDv4.
 func Run(ctx context.Context, target Target, options Options) (*Report, error) {
 	suite := keys.NewSuite()
 	suite.Pause = options.withDefaults().Pause
