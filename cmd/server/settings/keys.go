@@ -52,7 +52,7 @@ func (s *Settings) serverKeys() []Key {
 			"shutdown-timeout", "PT25S",
 			durationValue{&s.ShutdownTimeout, time.Millisecond, day},
 			"how long in-flight requests have to finish at shutdown; a client that stops reading its response could delay this, " +
-				"so it is always disconnected after half this time or PT30S, whichever is shorter",
+				"so it is disconnected after half this time (at least PT1S, at most PT30S), even during normal operation",
 		},
 		{
 			"shutdown-delay", "",
@@ -190,8 +190,8 @@ func (s *Settings) catalogKeys() []Key {
 		{
 			"catalog.max-pool-size", "10",
 			intValue{&c.SQL.MaxPoolSize, 1, 1 << 16},
-			"maximum number of database connections, including one for /readyz and one for heartbeats, " +
-				"so that a busy node stays ready and keeps its keys; a value below 4 is exceeded by up to two",
+			"maximum number of database connections; except on SQLite, one is reserved for /readyz and one for heartbeats, " +
+				"so that a busy node stays ready and keeps its keys, and a limit below 4 is exceeded by up to two connections",
 		},
 		{
 			"catalog.warehouse", "",
@@ -207,7 +207,7 @@ func (s *Settings) catalogKeys() []Key {
 			"catalog.io", "",
 			mapValue{&c.IO},
 			"iceberg-go properties for object store access, such as s3.region=eu-central-1; values are never shown or logged; " +
-				"a comma is a separator only before a property name, so gcs.jsonkey needs no escaping; " +
+				"in name=value,name=value, a comma is a separator only before a property name, so gcs.jsonkey needs no escaping; " +
 				`for ambiguous values, pass a JSON object such as {"name": "a,b=c"}`,
 		},
 		{

@@ -22,7 +22,7 @@ func newMigrateCommand(file *string) *cobra.Command {
 			"If catalog.vending.role is set, it also checks table directories (such as write.data.path) that\n" +
 			"were set without a role or by an earlier release, and lists those that credentials will not\n" +
 			"cover. It fails if a directory's storage is unavailable, but only warns if its own storage\n" +
-			"credentials are missing or rejected. It rejects a directory that:\n\n" +
+			"credentials are missing or rejected. It can reject a directory that:\n\n" +
 			"  - overlaps a directory of a table in another namespace, or another table's or view's location\n" +
 			"  - contains the warehouse or a namespace's location\n" +
 			"  - contains an unknown table's metadata files, or lies in a directory that does\n" +
