@@ -23,8 +23,8 @@ import (
 // second append unless that has an entry of its own. The default is WrittenOnce.
 type Outcomes map[string]conformance.Outcome
 
-// Engine is a query engine driven by the scripts in tests/clients/engines. docs/server/clients.md
-// documents the outcomes.
+// Engine is a query engine driven by the scripts in tests/clients/engines. TestDocumentedOutcomes
+// lists the outcomes.
 type Engine struct {
 	Name         string
 	Requirements string // requirements file for its Python environment
