@@ -77,8 +77,9 @@
 // also produce an *Error, because they reject the retry without showing that the first attempt
 // failed.
 //
-// Check for an unknown outcome with [IsStateUnknown]. Then either resend the request with
-// Error.Key, or load the table and look for your change, as cmd/server/examples/clientsafety does.
+// Check for an unknown outcome with [IsStateUnknown]. Then load the table and look for your change,
+// as cmd/server/examples/clientsafety does. If Error.Key is set, you can instead resend the request
+// with that key until it expires.
 //
 // Put authentication in Options.Base so that every attempt gets a valid token. http.Client.Timeout
 // and the context's deadline span all attempts.
