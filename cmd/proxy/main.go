@@ -140,7 +140,7 @@ func run(ctx context.Context, network network, args []string, stdout, stderr io.
 	flags.StringVar(&s.listen, "listen", "127.0.0.1:8182", "loopback `address` to listen on")
 	flags.IntVar(&s.options.MaxAttempts, "attempts", 10, "maximum number of attempts, and of table checks, per request")
 	flags.Var(durations.NewFlag(&s.options.AttemptTimeout, 90*time.Second), "attempt-timeout", "timeout for each attempt that can be retried or checked")
-	flags.Var(durations.NewFlag(&s.options.CheckInterval, 5*time.Second), "check-interval", "how often to check the table while waiting for a response; keep it below the engine's timeout")
+	flags.Var(durations.NewFlag(&s.options.CheckInterval, 5*time.Second), "check-interval", "how often to check the table while waiting for a response;\nkeep it below the engine's timeout")
 	flags.BoolVar(&s.options.DisableKeys, "no-keys", false, "do not use keys, even if the catalog advertises them")
 	flaghelp.OmitBoolValues(command)
 	command.SetArgs(args)
