@@ -9,6 +9,11 @@ LINT = "$$("$(CURDIR)/scripts/tool" tools github.com/golangci/golangci-lint/v2/c
 FORMAT = $(LINT) fmt --enable gofumpt,goimports
 # Run slow tests at full size, and fail instead of skipping when a test's program is missing.
 export ONCEBERG_TEST_FULL := 1
+# Each test runs in its package's directory, so make a relative path absolute.
+ifneq ($(filter-out /%,$(firstword $(ONCEBERG_SPEC_DIR))),)
+override ONCEBERG_SPEC_DIR := $(CURDIR)/$(ONCEBERG_SPEC_DIR)
+export ONCEBERG_SPEC_DIR
+endif
 # Property tests use a fixed seed. For fresh inputs, add RAPID_SEED=0 GOFLAGS=-count=1.
 export RAPID_SEED ?= 1
 # Tests have small heaps, so by default they spend a quarter of their time collecting garbage.
@@ -69,7 +74,7 @@ test-server: deps ## test the catalog server
 .PHONY: corpus
 corpus: ## generate and compile the public specs under ONCEBERG_SPEC_DIR
 	@test -d "$$ONCEBERG_SPEC_DIR" || { echo "Set ONCEBERG_SPEC_DIR to the directory containing the public specs; see spec/README.md" >&2; exit 1; }
-	ONCEBERG_SPEC_DIR=$$(cd "$$ONCEBERG_SPEC_DIR" && pwd) go test -vet=off -tags corpus -count=1 -timeout 1h -run '^TestCorpus' \
+	go test -vet=off -tags corpus -count=1 -timeout 1h -run '^TestCorpus' \
 		./spec ./conformance ./generator/report ./tests/golden ./cmd/gen
 
 .PHONY: deps
@@ -136,7 +141,7 @@ compat: deps $(if $(filter earlier,$(RELEASES)),,compat-generated) ## test compa
 
 .PHONY: compat-generated
 compat-generated: ## compare the generated Go API with the latest release's, or between commits OLD and NEW
-	ONCEBERG_SPEC_DIR='$(abspath $(ONCEBERG_SPEC_DIR))' go test -vet=off -tags compat -count=1 -timeout 1h \
+	go test -vet=off -tags compat -count=1 -timeout 1h \
 		./cmd/server/tests/compat/generatedapi $(TESTFLAGS) $(if $(OLD),-old $(OLD)) $(if $(NEW),-new $(NEW))
 
 .PHONY: weight

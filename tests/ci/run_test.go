@@ -91,3 +91,17 @@ func TestMakeAndCIRequestFullRun(t *testing.T) {
 	c.stub("bin/make", "scripts/fuzz")
 	c.run(".ci/run fuzz", 0, "full=1")
 }
+
+func TestMakeResolvesSpecDirectory(t *testing.T) {
+	testkit.Need(t, "make")
+	c := newCheckout(t, "Makefile", "scripts/aliases.mk")
+	c.write("my specs/a.yaml", "found the spec")
+	c.stub("scripts/deps", "")
+	c.stub("bin/go", `cd scripts && cat "$ONCEBERG_SPEC_DIR/a.yaml"`)
+	for _, target := range []string{"interop", "corpus", "compat-generated"} {
+		for _, setting := range []string{`ONCEBERG_SPEC_DIR="my specs"`, `ONCEBERG_SPEC_DIR="$PWD/my specs"`} {
+			c.run(setting+" make "+target, 0, "found the spec")
+			c.run("make "+target+" "+setting, 0, "found the spec")
+		}
+	}
+}
