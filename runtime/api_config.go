@@ -125,7 +125,7 @@ type Config struct {
 	// It is called for every request, including retries, before the record is read, so the table
 	// that the request names may no longer exist. A commit that had to wait for its key is
 	// authorized again. With both Authorize and WithPrincipal, a replay doesn't require read
-	// permission.
+	// permission unless the guard must reload the table or view.
 	//
 	// A returned Error is sent to the client. Any other error becomes a 403 that omits the error
 	// text. For retried commits, see Guard.Refuse.
