@@ -13,7 +13,7 @@ import (
 func TestTasksOnEarlierStarters(t *testing.T) {
 	interop.SkipIfShort(t)
 	isolateFromAWS(t)
-	for _, commit := range []string{"b254ba2e", "01f9ed2d", "f85a20b0", "f070de08", "30f1069c"} { // 0.6 to 0.10
+	for _, commit := range []string{"b254ba2e", "01f9ed2d", "f85a20b0", "f070de08", "30f1069c", "a9880cc9"} { // 0.6 to 0.11
 		t.Run(commit, func(t *testing.T) {
 			r := newReader(t)
 			r.InitWithRelease(commit)

@@ -35,6 +35,7 @@ func TestStarterUpgrade(t *testing.T) {
 		{"patch 0.8", "f85a20b0", protectWithTasks, (*starterProject).patchCreation},
 		{"patch 0.9", "f070de08", protectWithTasks, (*starterProject).patchReadiness},
 		{"keep 0.10", "30f1069c", protectWithTasks, nil},
+		{"keep 0.11", "a9880cc9", protectWithTasks, nil},
 	} {
 		// The releases run one after another, so that "go generate" compiles the generator only once.
 		t.Run(starter.name, func(t *testing.T) {
