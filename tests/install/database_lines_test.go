@@ -52,7 +52,7 @@ func TestPrintedSetupWorksOnEachDatabase(t *testing.T) {
 		modules, imports, open string
 	}{
 		"pgxpool": {
-			withPgx, postgres, "github.com/jackc/pgx/v5@v5.13.0",
+			withPgx, postgres, "github.com/jackc/pgx/v5@v5.14.1",
 			`"context"; "github.com/jackc/pgx/v5/pgxpool"`, "pgxpool.New(context.Background(), dsn)",
 		},
 		"sql on PostgreSQL": {withSQL, postgres, "github.com/lib/pq@v1.12.3", `"database/sql"; _ "github.com/lib/pq"`, `sql.Open("postgres", dsn)`},

@@ -1,3 +1,5 @@
+//go:debug x509usefallbackroots=1
+
 package pgconnect_test
 
 import (
@@ -20,7 +22,10 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
 )
 
-func TestMain(m *testing.M) { os.Exit(testdb.Main(m).Run()) }
+func TestMain(m *testing.M) {
+	x509.SetFallbackRoots(x509.NewCertPool()) // replaces the system's roots and its verifier
+	os.Exit(testdb.Main(m).Run())
+}
 
 func must[T any](value T, err error) T {
 	if err != nil {
@@ -75,10 +80,12 @@ func checkDSNs(t *testing.T, names *strings.Replacer, cases []dsnCase) {
 }
 
 func TestDSNs(t *testing.T) {
+	t.Setenv("HOME", t.TempDir()) // pgx reads certificates from ~/.postgresql
 	server := testdb.NewPostgres(t)
 	dsn := server.Database(t)
 	admin, address, dir := open(t, dsn, pgconnect.Options{}), must(url.Parse(dsn)), t.TempDir()
 	must(admin.Exec(`CREATE ROLE u LOGIN PASSWORD 'p@+w'`))
+	must(admin.Exec(`CREATE ROLE v LOGIN PASSWORD 'pµ²'`))
 	names := strings.NewReplacer("$URL", "postgres://u:p%40+w@"+address.Host+"/postgres", "$ADDR", address.Host, "$PORT", address.Port(),
 		"$SOCKETS", evaluate(admin, "current_setting('unix_socket_directories')"), "$FOLDER", dir)
 	must(0, os.WriteFile(dir+"/pgpass", []byte("*:*:*:u:p@+w\n"), 0o600))
@@ -98,6 +105,7 @@ func TestDSNs(t *testing.T) {
 		{"host = 127.0.0.1 port=$PORT user=u password='p\\@+w' dbname=postgres", "", "current_setting('idle_in_transaction_session_timeout')", "1h"},
 		{"postgres:///?host=$SOCKETS&user=u&password=p%40+w", "PGPORT=$PORT", "current_user", "u"},
 		{"postgres://u@$ADDR?sslmode=disable", "PGPASSWORD=p@+w", "1", "1"},
+		{"postgres://v@$ADDR?sslmode=disable", "PGPASSWORD=pµ²", "1", "1"},
 		{"postgres://u@$ADDR?sslmode=disable", "PGPASSFILE=$FOLDER/pgpass", "1", "1"},
 		{"postgres://$ADDR?service=s", "PGSERVICEFILE=$FOLDER/services", "current_database()", "template1"},
 		{"$URL?options=-csearch_path%3Da,b%20-c%20statement_timeout%3D9s", plain, "current_setting('search_path') || current_setting('statement_timeout')", "a,b9s"},
@@ -113,6 +121,8 @@ func TestDSNs(t *testing.T) {
 		{"$URL", "PGSSLMODE=verify-full", "1", "error: certificate"},
 		{"$URL?sslmode=verify-full", "PGSSLROOTCERT=$FOLDER/server.crt", usesTLS, "true"},
 		{"$URL?sslmode=verify-full&host=localhost&hostaddr=127.0.0.1", "PGSSLROOTCERT=$FOLDER/server.crt", "1", "error: not localhost"},
+		{"$URL?sslmode=verify-ca&host=localhost&hostaddr=127.0.0.1", "PGSSLROOTCERT=$FOLDER/server.crt", usesTLS, "true"},
+		{"$URL?sslmode=verify-ca&host=localhost&hostaddr=127.0.0.1", "", "1", "error: not localhost"},
 		{"$URL?sslcert=$FOLDER/server.crt", "PGSSLKEY=$FOLDER/server.key", "client_dn FROM pg_stat_ssl WHERE pid = pg_backend_pid()", "/CN=test"},
 		{"$URL?ssl_max_protocol_version=TLSv1.2", "", "version FROM pg_stat_ssl WHERE pid = pg_backend_pid()", "TLSv1.2"},
 	})
