@@ -25,7 +25,11 @@ import (
 // newNode starts a node that runs change in the guard's transaction, and returns a function that
 // posts a request to it.
 func newNode(t *testing.T, db *bun.DB, change func(context.Context, bun.IDB) error) (post func(key string) *httptest.ResponseRecorder) {
-	guard, closeGuard, err := sqlguard.New(t.Context(), db, runtime.Config{Mode: runtime.ModeTransactional, Logger: slog.New(slog.DiscardHandler)})
+	guard, closeGuard, err := sqlguard.New(t.Context(), db, runtime.Config{
+		Mode:        runtime.ModeTransactional,
+		WaitTimeout: longTimeout, // duplicates wait for the first attempt, however slow the machine is
+		Logger:      slog.New(slog.DiscardHandler),
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

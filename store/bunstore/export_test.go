@@ -40,6 +40,9 @@ func (s *Store) SetHeartbeatTimeout(d time.Duration) { s.heartbeatTimeout = d }
 // SetSendTimeout sets how long the store tries to send a heartbeat.
 func (s *Store) SetSendTimeout(d time.Duration) { s.sendTimeout = d }
 
+// SetResendDelay sets how long a heartbeat may take before it is also sent through the pool.
+func (s *Store) SetResendDelay(d time.Duration) { s.resendDelay = d }
+
 // SetDurableTimeout sets how long the store waits for confirmation that a change is durable.
 func (s *Store) SetDurableTimeout(d time.Duration) { s.durableTimeout = d }
 

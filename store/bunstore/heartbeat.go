@@ -21,6 +21,8 @@ const (
 	heartbeatTimeout = 3 * time.Second
 	// sendTimeout limits a heartbeat, including retries.
 	sendTimeout = 10 * time.Second
+	// resendDelay is how long a heartbeat may take before it is also sent through the pool.
+	resendDelay = heartbeatPeriod
 )
 
 // heartbeats tells other nodes that this store's attempts are alive. A single row lists the tokens
@@ -152,7 +154,7 @@ func (h *heartbeats) send(ctx context.Context, background *sync.WaitGroup) error
 		// heartbeat is overdue, also send it through the pool until ctx is done. That bypasses a
 		// dropped connection, and holds a place in the pooler's queue.
 		background.Go(func() {
-			if wait.For(ctx, heartbeatPeriod) == nil {
+			if wait.For(ctx, h.s.resendDelay) == nil {
 				repeat(ctx, func() { _ = write(ctx, h.s.writer) })
 			}
 		})

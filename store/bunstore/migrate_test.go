@@ -161,6 +161,10 @@ func TestRestrictedUser(t *testing.T) {
 	defer closeGuard()
 	s, _ := sqlstore.New(db, sqlstore.Options{})
 	withLongTimeouts(s)
+	// A slow heartbeat would be sent twice, and canceling the second copy would close the only
+	// connection while its statement still occupies the session.
+	s.SetResendDelay(longTimeout)
+	s.SetSendTimeout(longTimeout)
 	_, err = s.Transact(t.Context(), newClaim(), func(ctx context.Context) (store.Outcome, store.Decision, error) {
 		testkit.Wait(t, "a heartbeat", func() bool { return rowsOfStore(t, admin) == 2 })
 		return successOutcome(), store.Commit, s.CheckMigrations(ctx)

@@ -51,7 +51,7 @@ type Store struct {
 	// response was lost.
 	resolveTimeout time.Duration
 	// These default to the constants of the same names, and are overridden only in tests.
-	heartbeatTimeout, sendTimeout, durableTimeout time.Duration
+	heartbeatTimeout, sendTimeout, resendDelay, durableTimeout time.Duration
 }
 
 var (
@@ -78,6 +78,7 @@ func New(db *bun.DB, options Options) (*Store, error) {
 
 		heartbeatTimeout: heartbeatTimeout,
 		sendTimeout:      sendTimeout,
+		resendDelay:      resendDelay,
 		durableTimeout:   durableTimeout,
 	}
 	s.warnings = &sqltx.Warnings{Logger: s.logger}
