@@ -21,14 +21,33 @@ func exists(file string) bool {
 	return err == nil
 }
 
-// relativePath returns the slash-separated path of target relative to dir.
+// realPath resolves the symbolic links in an absolute path, which need not exist yet.
+func realPath(file string) string {
+	if resolved, err := filepath.EvalSymlinks(file); err == nil {
+		return resolved
+	}
+	if parent := filepath.Dir(file); parent != file {
+		return filepath.Join(realPath(parent), filepath.Base(file))
+	}
+	return file
+}
+
+// relativePath returns the slash-separated path of target relative to dir. If dir is behind a
+// symbolic link that changes where ".." leads, it returns the absolute path instead, which works
+// both through the link and from the real directory.
 func relativePath(dir, target string) (string, error) {
 	target, err := filepath.Abs(target)
 	if err != nil {
 		return "", err
 	}
 	relative, err := filepath.Rel(dir, target)
-	return filepath.ToSlash(relative), err
+	if err != nil {
+		return "", err
+	}
+	if realPath(filepath.Join(realPath(dir), relative)) != realPath(target) {
+		return filepath.ToSlash(target), nil
+	}
+	return filepath.ToSlash(relative), nil
 }
 
 // modfilePath formats the absolute path target for use in a go.mod or go.work file in dir.

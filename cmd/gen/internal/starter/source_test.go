@@ -86,6 +86,9 @@ func TestCustomSpecIsCopiedOnlyFromOutsideModule(t *testing.T) {
 	if err := os.Symlink("team", filepath.Join(root, "link")); err != nil {
 		t.Fatal(err)
 	}
+	if err := os.Symlink("team/api", filepath.Join(root, "deep")); err != nil {
+		t.Fatal(err)
+	}
 	for _, test := range []struct {
 		dir, spec, want string
 		isCopied        bool
@@ -95,6 +98,8 @@ func TestCustomSpecIsCopiedOnlyFromOutsideModule(t *testing.T) {
 		{spec: "team/api/orders.yaml", dir: "link", want: "api/orders.yaml"},
 		{spec: "link/api/orders.yaml", want: "api/orders.yaml"},
 		{spec: "split.yaml", want: "../split.yaml"},
+		{spec: "split.yaml", dir: "link/new", want: "../../split.yaml"},
+		{spec: "split.yaml", dir: "deep/new", want: filepath.Join(root, "split.yaml")}, // ".." is ambiguous
 		{spec: "same.yaml", want: "same.yaml"},
 		{spec: "orders.yaml", want: "orders.yaml", isCopied: true},
 		{spec: "taken.yaml", want: "onceberg-taken.yaml", isCopied: true},

@@ -151,7 +151,7 @@ func TestPlan(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			dir := newDir(t, test.files)
+			dir := realPath(newDir(t, test.files)) // behind a link, go.mod may need an absolute path
 			options := Options{Folder: filepath.Join(dir, test.dir), Generate: test.generate}
 			if test.spec != "" {
 				options.Spec = filepath.Join(dir, test.spec)
