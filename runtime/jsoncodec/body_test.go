@@ -34,7 +34,7 @@ func TestMarshalBodyAgreesWithEncodingJSON(t *testing.T) {
 		v.Exact = rapid.SampledFrom([]json.Number{"", "1.50", "-1e400", "7", "0", "1,2"}).Draw(t, "exact")
 		want, wantErr := jsoncodec.Marshal(struct{ Value }{v}) // encoding/json writes embedded fields
 		got, err := jsoncodec.MarshalBody(v)
-		if (err == nil) != (wantErr == nil) || err == nil && string(got[0]) != string(want)+"\n" {
+		if (err == nil) != (wantErr == nil) || err == nil && escapeReplacement(string(got[0])) != escapeReplacement(string(want))+"\n" {
 			t.Fatalf("MarshalBody differs from encoding/json:\ngot  %s, %v\nwant %s, %v", got, err, want, wantErr)
 		}
 	})

@@ -29,6 +29,7 @@ func TestBindingStoredFormat(t *testing.T) {
 		suffix, hash string
 	}{
 		{newRequest(tables, storedBody), " hash=2", hashV2},
+		{newRequest(tables, "{\"name\":\"t\xff\"}"), " hash=2", "02ee44484ed69193ba40ea07693b611b756049e071684f0b5c6fe9d7d9e9375e"}, // invalid UTF-8
 		{withFields("main", "x"), " hash=3", "35294daf2e7113244b3112a8c36a5b5e72e96635e7558d899084a232df4b9847"},
 		{
 			newForm("a", "x"), " hash=2 form=5e6afcb4258f8a04082096405f3aff07f111989da841f6fab4ee6f33460dc7ce",
