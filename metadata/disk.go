@@ -30,13 +30,34 @@ func (d diskDir) nameOf(location string) string {
 }
 
 func (d diskDir) checkName(name string) error {
-	path := strings.ToLower(filepath.Join(d.path, name)) // some file systems are case-insensitive
+	path := filepath.Join(d.path, name)
 	for _, start := range d.excluded {
-		if strings.HasPrefix(path, strings.ToLower(start)) {
+		if hasPrefixFold(path, start) || hasAliasedPrefix(path, start) {
 			return errors.New("must not refer to one of the server's own files")
 		}
 	}
 	return nil
+}
+
+// hasPrefixFold ignores case, as some file systems do.
+func hasPrefixFold(path, prefix string) bool {
+	return strings.HasPrefix(strings.ToLower(path), strings.ToLower(prefix))
+}
+
+// hasAliasedPrefix reports whether path starts with prefix but names its directory differently, as
+// through the symbolic link that keeps a moved warehouse's tables readable.
+func hasAliasedPrefix(path, prefix string) bool {
+	for ; path != filepath.Dir(path); path = filepath.Dir(path) {
+		if !hasPrefixFold(filepath.Base(path), filepath.Base(prefix)) {
+			continue
+		}
+		dir, _ := os.Stat(filepath.Dir(path)) // SameFile is false for a missing directory
+		prefixDir, _ := os.Stat(filepath.Dir(prefix))
+		if os.SameFile(dir, prefixDir) {
+			return true
+		}
+	}
+	return false
 }
 
 func (diskDir) cacheRule(string) cacheRule { return cacheWhileUnchanged }

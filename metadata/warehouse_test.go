@@ -42,11 +42,12 @@ func TestWarehouseWritesAndReads(t *testing.T) {
 func TestWarehouseStaysInItsDirectories(t *testing.T) {
 	t.Parallel()
 	dir, outside := t.TempDir(), t.TempDir()
-	w := must(metadata.OpenWarehouse([]string{dir}, filepath.Join(dir, "catalog.db")))
+	alias := filepath.Join(t.TempDir(), "alias")
+	w := must(metadata.OpenWarehouse([]string{dir, alias}, filepath.Join(dir, "catalog.db")))
 	foreign := tableAt("file://"+outside, false)
 	for _, err := range []error{
 		os.Symlink(outside, dir+"/link"), os.WriteFile(outside+"/t.json", tableAt(w.NewLocation(), false).Content(), 0o600),
-		os.WriteFile(dir+"/foreign.json", foreign.Content(), 0o600),
+		os.WriteFile(dir+"/foreign.json", foreign.Content(), 0o600), os.Symlink(dir, alias),
 	} {
 		if err != nil {
 			t.Fatal(err)
@@ -54,11 +55,14 @@ func TestWarehouseStaysInItsDirectories(t *testing.T) {
 	}
 	for _, location := range []string{
 		outside + "/t", dir, dir + "2/t", dir + "/../t", dir + "/link/t", dir + "/CATALOG.db-journal", "s3://bucket/t",
-		dir + "/" + strings.Repeat("long/", 300),
+		dir + "/" + strings.Repeat("long/", 300), alias + "/catalog.db-journal", alias + "/CATALOG.db-wal/t",
 	} {
 		if got := status(0, w.Write(t.Context(), &tableAt(location, false).File)); got != 400 {
 			t.Errorf("write to %.100s: status %d, want 400", location, got)
 		}
+	}
+	if err := w.Write(t.Context(), &tableAt(alias+"/hive/catalog.db/t", false).File); err != nil {
+		t.Errorf("write to a directory that only shares the database's name: %v", err)
 	}
 	for _, location := range []string{outside + "/t.json", dir + "/link/t.json", dir + "/foreign.json"} {
 		if got := status(w.ParseTable(t.Context(), location)); got != 400 {
