@@ -28,7 +28,7 @@ import (
 
 func main() {
 	listen := flag.String("listen", "127.0.0.1:8080", "address to listen on")
-	folder := flag.String("folder", "data", "folder for the tables")
+	folder := flag.String("folder", "data", "directory for table files")
 	user := flag.String("token-for", "", "print a token for this user, and exit")
 	flag.Parse()
 	secret := []byte(os.Getenv("APP_SECRET"))

@@ -2,6 +2,8 @@ package main
 
 import (
 	"context"
+	"database/sql/driver"
+	"encoding/json"
 	"maps"
 	"net/http"
 	"slices"
@@ -12,6 +14,7 @@ import (
 	"github.com/uptrace/bun/dialect/pgdialect"
 
 	"github.com/onceberg/onceberg/metadata"
+	"github.com/onceberg/onceberg/runtime"
 
 	"github.com/onceberg/onceberg/examples/internal/catalog"
 )
@@ -19,7 +22,28 @@ import (
 type namespace struct {
 	Levels     []string `bun:",pk,array"`
 	Parent     []string `bun:",array,nullzero"`
-	Properties map[string]string
+	Properties propertyMap
+}
+
+// propertyMap is stored as JSON. It encodes itself because bun corrupts a plain map that contains
+// the text \u0000.
+type propertyMap map[string]string
+
+// Value implements driver.Valuer.
+func (p propertyMap) Value() (driver.Value, error) {
+	text, err := json.Marshal(p)
+	return string(text), err
+}
+
+// setProperties adds or replaces properties. It returns a 400 for NUL, which PostgreSQL can't store.
+func (row *namespace) setProperties(properties map[string]string) error {
+	for name, value := range properties {
+		if strings.Contains(name+value, "\x00") {
+			return runtime.Errorf(http.StatusBadRequest, "", "Property %.100q contains the character NUL", name)
+		}
+	}
+	maps.Copy(row.Properties, properties)
+	return nil
 }
 
 // findNamespace returns a namespace or a 404.
@@ -31,7 +55,9 @@ func (s *store) findNamespace(ctx context.Context, levels []string, lock string)
 
 func (s *store) createNamespace(ctx context.Context, in catalog.CreateNamespaceInput) (*catalog.CreateNamespaceResponse, error) {
 	row := &namespace{Levels: in.Body.Namespace, Properties: map[string]string{}}
-	maps.Copy(row.Properties, in.Body.Properties)
+	if err := row.setProperties(in.Body.Properties); err != nil {
+		return nil, err
+	}
 	if err := checkNames(row.Levels...); err != nil {
 		return nil, err
 	}
@@ -83,7 +109,7 @@ func (s *store) loadNamespace(ctx context.Context, in catalog.LoadNamespaceMetad
 	if err != nil {
 		return nil, err
 	}
-	return &catalog.GetNamespaceResponse{Namespace: row.Levels, Properties: nullable.NewNullableWithValue(row.Properties)}, nil
+	return &catalog.GetNamespaceResponse{Namespace: row.Levels, Properties: nullable.NewNullableWithValue[map[string]string](row.Properties)}, nil
 }
 
 func (s *store) namespaceExists(ctx context.Context, in catalog.NamespaceExistsInput) error {
@@ -116,7 +142,12 @@ func (s *store) mergeProperties(
 	}
 
 	var removed, missing []string
+	seen := map[string]bool{}
 	for _, name := range in.Body.Removals {
+		if seen[name] {
+			continue
+		}
+		seen[name] = true
 		if _, ok := row.Properties[name]; ok {
 			removed = append(removed, name)
 		} else {
@@ -124,7 +155,9 @@ func (s *store) mergeProperties(
 		}
 		delete(row.Properties, name)
 	}
-	maps.Copy(row.Properties, in.Body.Updates)
+	if err := row.setProperties(in.Body.Updates); err != nil {
+		return nil, err
+	}
 
 	_, err = s.conn(ctx).NewUpdate().Model(row).Column("properties").WherePK().Exec(ctx)
 	if err != nil {

@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	"database/sql"
+	"database/sql/driver"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -30,7 +32,17 @@ type namespaceRow struct {
 	bun.BaseModel `bun:"table:namespaces"`
 
 	Name       string `bun:",pk"`
-	Properties map[string]string
+	Properties propertyMap
+}
+
+// propertyMap is stored as JSON. It encodes itself because bun corrupts a plain map that contains
+// the text \u0000.
+type propertyMap map[string]string
+
+// Value implements driver.Valuer.
+func (p propertyMap) Value() (driver.Value, error) {
+	text, err := json.Marshal(p)
+	return string(text), err
 }
 
 // openDatabase opens the database and creates any missing tables. An empty DSN selects a SQLite

@@ -130,7 +130,12 @@ func (s *server) updateProperties(
 	}
 
 	var removed, missing []string
+	seen := map[string]bool{}
 	for _, name := range in.Body.Removals {
+		if seen[name] {
+			continue
+		}
+		seen[name] = true
 		if _, ok := row.Properties[name]; ok {
 			removed = append(removed, name)
 		} else {

@@ -23,7 +23,7 @@ func TestStarterUpgrade(t *testing.T) {
 		name, commit string
 		// protect adds tokens and permissions as that release's manual describes.
 		protect func(*starterProject)
-		// upgrade follows the release's section of the page. It is nil if no upgrade is needed.
+		// upgrade follows the release's section of the page.
 		upgrade func(*starterProject)
 	}{
 		{"move 0.3", "865bd0a", protectWithoutTasks("server.go", "s.guard, s.closeGuard, err = sqlguard.New(ctx, s.db"), (*starterProject).move},
@@ -34,8 +34,8 @@ func TestStarterUpgrade(t *testing.T) {
 		{"patch 0.7", "01f9ed2d", protectWithTasks, (*starterProject).patchCreation},
 		{"patch 0.8", "f85a20b0", protectWithTasks, (*starterProject).patchCreation},
 		{"patch 0.9", "f070de08", protectWithTasks, (*starterProject).patchReadiness},
-		{"keep 0.10", "30f1069c", protectWithTasks, nil},
-		{"keep 0.11", "a9880cc9", protectWithTasks, nil},
+		{"patch 0.10", "30f1069c", protectWithTasks, (*starterProject).patchProperties},
+		{"patch 0.11", "a9880cc9", protectWithTasks, (*starterProject).patchProperties},
 	} {
 		// The releases run one after another, so that "go generate" compiles the generator only once.
 		t.Run(starter.name, func(t *testing.T) {
@@ -48,11 +48,9 @@ func TestStarterUpgrade(t *testing.T) {
 			p.RestartServer()
 			p.checkDataAndPermissions()
 
-			if starter.upgrade != nil {
-				p.Machine = strings.NewReplacer("../onceberg", "'"+current.source+"'", "53398fde", p.release.commit)
-				starter.upgrade(p)
-				p.checkDataAndPermissions()
-			}
+			p.Machine = strings.NewReplacer("../onceberg", "'"+current.source+"'", "53398fde", p.release.commit)
+			starter.upgrade(p)
+			p.checkDataAndPermissions()
 			p.Follow(p.upgradeSteps("### Verify access control", "\n## "))
 			p.checkPromisedFeatures()
 		})
@@ -89,7 +87,7 @@ func (p *starterProject) patch() {
 	if !strings.Contains(manual.Read(p.t, p.Folder, "views.go"), teamLine) {
 		p.t.Error("the patch removed the team's line")
 	}
-	p.RestartServer()
+	p.patchProperties()
 }
 
 // patchCreation applies the patch that uploads before locking, followed by the patch for 0.9.
@@ -127,8 +125,14 @@ func (p *starterProject) patchReadiness() {
 			p.t.Errorf("the patched %s differs from the current starter's:\n%s", file, got)
 		}
 	}
-	p.RestartServer()
+	p.patchProperties()
 	testkit.CallOK(p.t, "GET", p.URL+"/readyz", "")
+}
+
+// patchProperties applies the patch for namespace properties, which every patched release needs.
+func (p *starterProject) patchProperties() {
+	p.Follow(p.upgradeSteps("### Patch a 0.10 or 0.11 server", "\n### "))
+	p.RestartServer()
 }
 
 // move follows the steps for moving to a new server, including the manual ones in the page's prose.
@@ -177,6 +181,12 @@ func (p *starterProject) move() {
 func (p *starterProject) checkPromisedFeatures() {
 	t := p.t
 	testkit.CallOK(t, "GET", p.URL+"/healthz", "")
+
+	const property = `"delimiter":"\\u0000"`
+	p.expect(alice, "POST /v1/namespaces/sales/properties", `{"updates":{`+property+`}}`, http.StatusOK)
+	if got := p.expect(alice, "GET /v1/namespaces/sales", "", http.StatusOK); !strings.Contains(got, property) {
+		t.Errorf("the namespace lacks %s: %s", property, got)
+	}
 
 	outside := t.TempDir()
 	link := filepath.Join(p.Folder, "data", "link")
