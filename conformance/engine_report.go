@@ -82,11 +82,12 @@ func (r *EngineReport) ExitCode() int {
 	return code
 }
 
-// Conclusion summarizes the run in a sentence.
+// Conclusion summarizes the run in a sentence or two.
 func (r *EngineReport) Conclusion() string {
 	switch r.ExitCode() {
 	case ExitPass:
-		return "The engine writes all rows once, even after a lost response."
+		return "The engine writes all rows once, even after a lost response. " +
+			"No tested fault outlasts an engine's retries; after one that does, engines such as ClickHouse delete live files."
 	case ExitFail:
 		return "The engine does not handle lost responses correctly."
 	}

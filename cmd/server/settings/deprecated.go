@@ -39,7 +39,8 @@ func (s *Settings) Warnings() []string {
 	}
 	if s.Auth.ClientsFile != "" && s.Auth.TokenKeyFile == "" {
 		warnings = append(warnings, "auth.clients-file is set without auth.token-key-file: a restart invalidates all issued tokens, "+
-			`so a retry after a restart gets "state unknown"; set auth.token-key-file to a file that contains a random key`)
+			`so a retry after a restart gets "state unknown", and engines such as ClickHouse and DuckDB can then delete a table's files; `+
+			"set auth.token-key-file to a file that contains a random key")
 	}
 	return append(warnings, s.storageWarnings()...)
 }
