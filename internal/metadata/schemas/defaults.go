@@ -30,7 +30,7 @@ func checkDefault(field Field, value rawjson.Value) error {
 	if valid {
 		return nil
 	}
-	return fault.New(fault.Invalid, "Invalid default for %s: cannot parse %.100s as a %.100s value: expected %s",
+	return fault.New(fault.Invalid, "Invalid default for %s: cannot parse %.100s as type %.100s: expected %s",
 		field.Name, formatDefault(value), field.Type, expected)
 }
 

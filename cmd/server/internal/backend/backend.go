@@ -175,7 +175,7 @@ func checkScheme(location string) error {
 		return nil
 	}
 	if tag := schemeTags[scheme]; tag != "" {
-		return fmt.Errorf("this server was built without %s://: build it with -tags %s, or use the container image", scheme, tag)
+		return fmt.Errorf("this server was built without %s://: build it with -tags %s, or build an image from deploy/Dockerfile", scheme, tag)
 	}
 	supported = slices.DeleteFunc(supported, func(s string) bool { return s == "" || s == "mem" })
 	slices.Sort(supported)
