@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/onceberg/onceberg/conformance"
+	_ "github.com/onceberg/onceberg/internal/testkit/testenv"
 )
 
 func TestBaselineWithRequestForms(t *testing.T) {

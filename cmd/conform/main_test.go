@@ -18,6 +18,7 @@ import (
 
 	"github.com/onceberg/onceberg/conformance"
 	"github.com/onceberg/onceberg/internal/testkit"
+	_ "github.com/onceberg/onceberg/internal/testkit/testenv"
 )
 
 var update = flag.Bool("update", false, "update the golden files")

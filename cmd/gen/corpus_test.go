@@ -25,7 +25,8 @@ func TestCorpusInit(t *testing.T) {
 				t.Fatalf("gen init = %+v, want success without raw JSON warnings", r)
 			}
 			build := exec.CommandContext(t.Context(), "go", "build", "./...")
-			build.Dir, build.Env = dir, append(os.Environ(), "GOWORK=off")
+			build.Dir = dir
+			build.Env = append(build.Environ(), "GOWORK=off")
 			if out, err := build.CombinedOutput(); err != nil {
 				t.Fatalf("go build: %v\n%s", err, out)
 			}

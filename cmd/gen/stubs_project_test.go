@@ -132,7 +132,9 @@ func runGo(t *testing.T, dir string, args ...string) string {
 	t.Helper()
 	var problems strings.Builder
 	cmd := exec.CommandContext(t.Context(), "go", args...)
-	cmd.Dir, cmd.Env, cmd.Stderr = dir, append(os.Environ(), "GOWORK=off"), &problems
+	cmd.Dir = dir
+	cmd.Env = append(cmd.Environ(), "GOWORK=off")
+	cmd.Stderr = &problems
 	out, err := cmd.Output()
 	if err != nil {
 		t.Fatalf("go %v: %v\n%s%s", args, err, out, &problems)

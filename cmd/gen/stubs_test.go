@@ -170,7 +170,11 @@ func TestStubsErrorsWriteNothing(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			split := func(line string) []string {
-				return strings.Fields(strings.ReplaceAll(line, "$DIR", filepath.Join(module, filepath.Base(t.Name()))))
+				args := strings.Fields(line)
+				for i, arg := range args {
+					args[i] = strings.ReplaceAll(arg, "$DIR", filepath.Join(module, filepath.Base(t.Name())))
+				}
+				return args
 			}
 			p := newStubsProject(t, module, split("--spec "+payments+" "+test.settings)...)
 			if test.file != "" {

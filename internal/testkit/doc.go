@@ -6,6 +6,9 @@
 // # Writing a test
 //
 //   - Call [Need] before running any program other than go.
+//   - Import package testenv if the code under test reads environment variables.
+//   - Paths may contain spaces, apostrophes and symbolic links. Quote them, and build a command's
+//     environment with Cmd.Environ after setting its Dir, which keeps PWD current.
 //   - Tests must pass on a machine that stalls, so use testing/synctest, an injected clock or a
 //     signal instead of a short timeout. Measure speed in benchmarks.
 //   - When you expect a 500, check the error type too.
@@ -25,7 +28,7 @@
 // whose program is missing, and [Short] is true. In a full run, a missing program fails the test,
 // and only -short makes Short true. A run is full if:
 //
-//   - ONCEBERG_TEST_FULL=1 is set, as it is under make and .ci/run;
+//   - ONCEBERG_TEST_FULL=1 is set, as it is by .ci/run and every make target except test;
 //   - it has -bench or one of the test package's own flags, such as -update or -scale, so that
 //     figures and golden files never come from a reduced run; or
 //   - it has the build tag of an optional suite, such as interop or compat.

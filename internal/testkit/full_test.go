@@ -26,10 +26,10 @@ func TestMissingProgramFailsOnlyInFullRun(t *testing.T) {
 		t.Skip("the command line already requests a full run")
 	}
 	t.Setenv("PATH", t.TempDir())
-	const message = "jq is not installed; run `scripts/deps quick`"
+	message := "jq is not installed; run `" + InstallCommand("jq") + "`"
 	for value, isFull := range map[string]bool{"": false, "0": false, "1": true} {
 		t.Setenv("ONCEBERG_TEST_FULL", value)
-		want := "skip: " + message
+		want := "skip: missing program: " + message
 		if isFull {
 			want = "fail: " + message
 		}

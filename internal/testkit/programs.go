@@ -1,19 +1,23 @@
 package testkit
 
 import (
+	"cmp"
 	"fmt"
 	"os/exec"
+	"runtime"
 	"testing"
 )
 
-// installCommands maps programs to the commands that install them. Any other program is assumed to
-// come from the Debian package of the same name.
-var installCommands = map[string]string{
-	"cp":     "apt-get install coreutils",
-	"curl":   "scripts/deps quick",
-	"jq":     "scripts/deps quick",
-	"mkfifo": "apt-get install coreutils",
-	"sh":     "apt-get install dash",
+// packages maps programs to the packages that provide them, if their names differ.
+var packages = map[string]string{"cp": "coreutils", "mkfifo": "coreutils", "sh": "dash"}
+
+// InstallCommand returns the command that installs a Debian package or, on macOS, a Homebrew
+// formula.
+func InstallCommand(name string) string {
+	if runtime.GOOS == "darwin" {
+		return "brew install " + name
+	}
+	return "apt-get install " + name
 }
 
 // Need calls [Missing] unless every program is in PATH.
@@ -23,10 +27,7 @@ func Need(tb testing.TB, programs ...string) {
 		if _, err := exec.LookPath(program); err == nil {
 			continue
 		}
-		install, ok := installCommands[program]
-		if !ok {
-			install = "apt-get install " + program
-		}
+		install := InstallCommand(cmp.Or(packages[program], program))
 		Missing(tb, fmt.Errorf("%s is not installed; run `%s`", program, install))
 	}
 }
@@ -38,5 +39,5 @@ func Missing(tb testing.TB, err error) {
 	if isFullRun() {
 		tb.Fatal(err)
 	}
-	tb.Skip(err)
+	tb.Skip("missing program: " + err.Error()) // scripts/test-quick looks for this prefix
 }

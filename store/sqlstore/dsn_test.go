@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	_ "github.com/onceberg/onceberg/internal/testkit/testenv"
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
 

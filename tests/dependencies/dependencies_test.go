@@ -11,6 +11,7 @@ import (
 
 	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/imports"
+	_ "github.com/onceberg/onceberg/internal/testkit/testenv"
 )
 
 const module = imports.Module

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -42,6 +43,9 @@ type goldenCase struct {
 	spec      []byte
 }
 
+// strayFile matches the files that file managers, editors and merge tools leave behind.
+var strayFile = regexp.MustCompile(`^[.#]|(~|\.bak|\.orig|\.rej|Thumbs\.db|desktop\.ini)$`)
+
 func readCases(t *testing.T) []goldenCase {
 	t.Helper()
 	entries, err := os.ReadDir("cases")
@@ -50,10 +54,17 @@ func readCases(t *testing.T) []goldenCase {
 	}
 	var cases []goldenCase
 	for _, entry := range entries {
+		if !entry.IsDir() || strayFile.MatchString(entry.Name()) {
+			continue
+		}
 		c := goldenCase{name: entry.Name(), dir: filepath.Join("cases", entry.Name())}
 		files, err := os.ReadDir(c.dir)
 		if err != nil {
 			t.Fatal(err)
+		}
+		files = slices.DeleteFunc(files, func(f os.DirEntry) bool { return strayFile.MatchString(f.Name()) })
+		if len(files) == 0 { // Git leaves a removed case's directory behind if it holds a stray file
+			continue
 		}
 		has := map[string]bool{}
 		for _, f := range files {

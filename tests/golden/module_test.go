@@ -37,7 +37,7 @@ func newModule(t testing.TB) *module {
 	t.Helper()
 	root := projectRoot(t)
 	goMod := moduleLine.ReplaceAll(read(t, filepath.Join(root, "go.mod")), []byte("module "+moduleName))
-	goMod = append(goMod, "\nrequire github.com/onceberg/onceberg v0.0.0\nreplace github.com/onceberg/onceberg => "+root+"\n"...)
+	goMod = fmt.Appendf(goMod, "\nrequire github.com/onceberg/onceberg v0.0.0\nreplace github.com/onceberg/onceberg => %q\n", root)
 	m := &module{dir: testproc.StableDir(t)}
 	m.write(t, "go.mod", goMod)
 	m.write(t, "go.sum", read(t, filepath.Join(root, "go.sum")))
@@ -116,7 +116,7 @@ var quickBuild = []string{"-ldflags=-s", "-gcflags=" + moduleName + "/...=-dwarf
 func (m *module) goCommand(args ...string) *exec.Cmd {
 	cmd := exec.Command("go", slices.Concat(args[:1], quickBuild, args[1:])...)
 	cmd.Dir = m.dir
-	cmd.Env = append(os.Environ(), "GOPROXY=off", "GOWORK="+m.path("go.work"))
+	cmd.Env = append(cmd.Environ(), "GOPROXY=off", "GOWORK="+m.path("go.work"))
 	return cmd
 }
 

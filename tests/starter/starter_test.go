@@ -196,7 +196,7 @@ func execute(t *testing.T, dir, name string, args ...string) string {
 	testkit.Need(t, name)
 	cmd := exec.CommandContext(t.Context(), name, args...)
 	cmd.Dir = dir
-	cmd.Env = append(os.Environ(), "GOWORK=off")
+	cmd.Env = append(cmd.Environ(), "GOWORK=off")
 	return testproc.Output(t, cmd)
 }
 

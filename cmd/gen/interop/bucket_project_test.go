@@ -3,7 +3,6 @@
 package interop_test
 
 import (
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -31,7 +30,6 @@ type bucketProject struct {
 // on the bucket.
 func buildBucketProject(t *testing.T) *bucketProject {
 	t.Helper()
-	isolateFromAWS(t)
 	r := newReader(t)
 	r.prepareTutorial()
 	tutorial := readFile(t, filepath.Join(interop.Root, "docs", "tutorial.md"))
@@ -39,8 +37,7 @@ func buildBucketProject(t *testing.T) *bucketProject {
 	return addBucket(t, r)
 }
 
-// addBucket starts MinIO and follows bucketPage until the reader's server runs on the bucket. Call
-// isolateFromAWS first.
+// addBucket starts MinIO and follows bucketPage until the reader's server runs on the bucket.
 func addBucket(t *testing.T, r *reader) *bucketProject {
 	t.Helper()
 	p := &bucketProject{reader: r, minio: minioproc.Start(t)}
@@ -62,20 +59,6 @@ func (p *bucketProject) tryBucket(t *testing.T) {
 	runShell(t, interop.Root, `go build -o "$1" -ldflags=-s ./cmd/conform`, bin)
 	p.reader.AddToPath(bin)
 	p.reader.Follow(bucketSteps(t, "## Try it", "## In your own application"))
-}
-
-// isolateFromAWS keeps the SDKs in child processes away from the machine's own AWS account.
-func isolateFromAWS(t *testing.T) {
-	for _, variable := range os.Environ() {
-		name, _, _ := strings.Cut(variable, "=")
-		if strings.HasPrefix(name, "AWS_") {
-			t.Setenv(name, "") // restores the variable after the test
-			os.Unsetenv(name)
-		}
-	}
-	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
-	t.Setenv("AWS_CONFIG_FILE", os.DevNull)
-	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", os.DevNull)
 }
 
 // startNode starts another server on the same database and bucket. The variables, in NAME=VALUE

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/onceberg/onceberg/cmd/server/settings"
+	_ "github.com/onceberg/onceberg/internal/testkit/testenv"
 )
 
 func TestDeprecatedSettingsAndWarnings(t *testing.T) {

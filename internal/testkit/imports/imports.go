@@ -3,7 +3,6 @@
 package imports
 
 import (
-	"os"
 	"os/exec"
 	"strings"
 	"testing"
@@ -37,7 +36,7 @@ func GoList(t *testing.T, dir string, args ...string) []string {
 	cmd := exec.CommandContext(t.Context(), "go", append([]string{"list"}, args...)...)
 	cmd.Dir = dir
 	if dir != "." {
-		cmd.Env = append(os.Environ(), "GOWORK=off")
+		cmd.Env = append(cmd.Environ(), "GOWORK=off")
 	}
 	var problems strings.Builder
 	cmd.Stderr = &problems

@@ -13,11 +13,13 @@ import (
 	"syscall"
 
 	"github.com/uptrace/bun/driver/pgdriver"
+
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 var postgres = &kind{
 	name:     "PostgreSQL",
-	setup:    "apt-get install postgresql",
+	setup:    testkit.InstallCommand("postgresql"),
 	variable: "ONCEBERG_TEST_POSTGRES",
 	users:    []string{"postgres", "nobody"},
 	stop:     syscall.SIGINT, // the "fast" shutdown

@@ -6,8 +6,10 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -82,7 +84,7 @@ func (s *Server) logFile() string { return filepath.Join(s.dir, "log") }
 
 // newServer initializes and starts a server in a new directory.
 func newServer(tb testing.TB, k *kind, durable bool) (*Server, error) {
-	for binary := range k.binaries {
+	for _, binary := range slices.Sorted(maps.Keys(k.binaries)) {
 		if _, err := k.find(binary); err != nil {
 			return nil, err
 		}

@@ -22,7 +22,8 @@
 // If a binary is missing, [testkit.Missing] ends the test with installation instructions. To use
 // existing servers instead of the shared ones, set ONCEBERG_TEST_POSTGRES to a postgres:// URL or
 // ONCEBERG_TEST_MYSQL to a go-sql-driver/mysql DSN. The user needs permission to create databases.
-// Benchmarks ignore both variables.
+// Put any password in the DSN, because tests ignore libpq's PG* variables. Benchmarks always start
+// their own servers.
 package testdb
 
 import (

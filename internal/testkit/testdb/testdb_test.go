@@ -191,7 +191,7 @@ func (r *fatalRecorder) Fatal(args ...any) {
 
 func (r *fatalRecorder) Skip(...any) { runtime.Goexit() }
 
-// "make test" passes -short, and must still fail without PostgreSQL.
+// "make test" passes -short, and in CI must still fail without PostgreSQL.
 func TestFullRunRequiresPostgres(t *testing.T) {
 	t.Setenv("ONCEBERG_TEST_FULL", "1")
 	testdb.HidePostgres(t)
@@ -199,7 +199,7 @@ func TestFullRunRequiresPostgres(t *testing.T) {
 	var wg sync.WaitGroup
 	wg.Go(func() { testdb.NewPostgres(recorder) })
 	wg.Wait()
-	if want := "apt-get install postgresql"; !strings.Contains(recorder.message, want) {
+	if want := " install postgresql"; !strings.Contains(recorder.message, want) {
 		t.Errorf("NewPostgres failed with %q, want a failure that mentions %q", recorder.message, want)
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/internal/testkit"
+	_ "github.com/onceberg/onceberg/internal/testkit/testenv" // children inherit a clean environment
 )
 
 const (

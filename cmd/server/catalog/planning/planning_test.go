@@ -14,6 +14,7 @@ import (
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/planning"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
+	_ "github.com/onceberg/onceberg/internal/testkit/testenv"
 )
 
 // schema has a column of each type.

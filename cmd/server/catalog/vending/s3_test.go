@@ -14,6 +14,7 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/catalog"
 	"github.com/onceberg/onceberg/cmd/server/catalog/vending"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
+	_ "github.com/onceberg/onceberg/internal/testkit/testenv"
 	"github.com/onceberg/onceberg/runtime"
 )
 
@@ -51,7 +52,6 @@ func newS3(t *testing.T, config vending.Config) (*vending.S3, *recordingSTS, err
 	sts := new(recordingSTS)
 	server := httptest.NewServer(sts)
 	t.Cleanup(server.Close)
-	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 	config.Role, config.STSEndpoint = cmp.Or(config.Role, role), server.URL
 	s, err := vending.NewS3(t.Context(), config, map[string]string{"s3.region": "r", "s3.access-key-id": "a", "s3.secret-access-key": "b"})
 	return s, sts, err

@@ -10,6 +10,8 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
+
+	_ "github.com/onceberg/onceberg/internal/testkit/testenv"
 )
 
 // The SDK has no error value for missing credentials, so CheckFolders looks for this text.

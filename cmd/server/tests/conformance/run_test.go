@@ -24,6 +24,7 @@ import (
 	"github.com/onceberg/onceberg/conformance"
 	"github.com/onceberg/onceberg/internal/faultproxy"
 	"github.com/onceberg/onceberg/internal/testkit"
+	_ "github.com/onceberg/onceberg/internal/testkit/testenv"
 )
 
 func TestMain(m *testing.M) {

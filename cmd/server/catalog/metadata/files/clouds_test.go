@@ -39,7 +39,6 @@ func cloudStore(t *testing.T, handler http.HandlerFunc) *files.Store {
 	server := httptest.NewServer(handler)
 	t.Cleanup(server.Close)
 	t.Setenv("GCE_METADATA_HOST", server.Listener.Addr().String())
-	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 	return files.NewStore(map[string]string{
 		"s3.endpoint": server.URL, "s3.region": "us-east-1", "s3.access-key-id": "key", "s3.secret-access-key": "secret",
 		"gcs.endpoint": server.URL + "/storage/v1/", "gcs.no-auth": "true",

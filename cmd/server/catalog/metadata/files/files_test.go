@@ -18,6 +18,7 @@ import (
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
+	_ "github.com/onceberg/onceberg/internal/testkit/testenv"
 )
 
 const text = `{"format-version": 2}`

@@ -16,7 +16,6 @@ import (
 
 // Each store has its own code for an upload with a checksum that it does not know.
 func TestRejectedChecksumSuggestsCompatMode(t *testing.T) {
-	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 	for code, status := range map[string]int{
 		"InvalidArgument": 400, "XAmzContentSHA256Mismatch": 400, "MissingContentLength": 411, "NotImplemented": 501, "SignatureDoesNotMatch": 403,
 	} {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/metadatatest"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/tables"
+	_ "github.com/onceberg/onceberg/internal/testkit/testenv"
 )
 
 const (
