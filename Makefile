@@ -7,7 +7,17 @@ SHELL := /bin/bash
 LINT = "$$("$(CURDIR)/scripts/tool" tools github.com/golangci/golangci-lint/v2/cmd/golangci-lint)"
 # If .golangci.yml enabled the formatters, "golangci-lint run" would format each file a second time.
 FORMAT = $(LINT) fmt --enable gofumpt,goimports
-# Run slow tests at full size, and fail instead of skipping when a test's program is missing.
+# The targets need this clone's go.work, and workspaces reject -mod=mod. An empty value selects the
+# default mode and, unlike an empty GOFLAGS, also overrides "go env -w".
+export GOWORK := auto
+USER_GOFLAGS := $(shell go env GOFLAGS)
+ifneq ($(findstring -mod=mod,$(USER_GOFLAGS)),)
+export GOFLAGS := $(subst -mod=mod,-mod=,$(USER_GOFLAGS))
+endif
+unexport CDPATH
+# Run slow tests at full size, and fail instead of skipping when a test's program is missing. Only
+# "make test" leaves that choice to its caller.
+CALLER_TEST_FULL := $(ONCEBERG_TEST_FULL)
 export ONCEBERG_TEST_FULL := 1
 # Each test runs in its package's directory, so make a relative path absolute.
 ifneq ($(filter-out /%,$(firstword $(ONCEBERG_SPEC_DIR))),)
@@ -52,12 +62,9 @@ demo-server: ## run the demo with the catalog server and iceberg-go (slow to com
 
 .PHONY: test
 test: ## test the generator, the guard, the README, and the stores on SQLite and PostgreSQL
-	@echo "Running the short tests. PostgreSQL, curl and jq will be installed if they are missing."
+	@echo "Running the short tests. If PostgreSQL or curl is missing, it will be installed with apt where possible."
 	@echo "Slow tests (see .ci/run --all) and conformance cases that don't apply are skipped."
-	@scripts/deps quick
-	@scripts/download -deps -test ./...
-	@GOWORK=off scripts/download -C tools -deps gotest.tools/gotestsum
-	@scripts/test-group quick -short -skip '^TestHeavy' $(TESTFLAGS)
+	@ONCEBERG_TEST_FULL=$(CALLER_TEST_FULL) scripts/test-quick $(TESTFLAGS)
 
 .PHONY: test-guard
 test-guard: deps ## test the guard and a subset of the fault matrix, with the race detector
@@ -103,8 +110,10 @@ build: ## build bin/gen, bin/server, bin/conform and bin/proxy
 	@# Compile the other packages too. Unlike go build, this doesn't link each command again.
 	go list -export ./... ./cmd/server/... >/dev/null
 
-# gen needs the path of this clone, which -trimpath would hide.
-INSTALL_FROM_CLONE = go install -ldflags "-s -X '$(MODULE)/internal/version.checkout=$$PWD'"
+# gen needs the path of this clone, which -trimpath would hide. -ldflags has no escapes, so use a
+# quote that the path doesn't contain.
+INSTALL_FROM_CLONE = if [[ $$PWD == *\'* ]]; then quote=\"; else quote=\'; fi; \
+	go install -ldflags "-s -X $${quote}$(MODULE)/internal/version.checkout=$$PWD$$quote"
 
 .PHONY: install-gen
 install-gen: ## install only gen

@@ -45,7 +45,7 @@ jobs:
       matrix:
         os: [windows-2025, macos-15]
     runs-on: ${{ matrix.os }}
-    timeout-minutes: 30
+    timeout-minutes: 45
     defaults:
       run:
         shell: bash
@@ -63,3 +63,14 @@ jobs:
       - run: go run ./cmd/gen init --dir "$RUNNER_TEMP/catalog"
       - run: go generate && go tool gen check && go vet ./...
         working-directory: ${{ runner.temp }}/catalog
+      - name: Run the README's commands
+        if: runner.os == 'macOS'
+        continue-on-error: true # remove once this step has passed
+        timeout-minutes: 20
+        run: |
+          brew install postgresql@17
+          PATH="$(brew --prefix postgresql@17)/bin:$PATH"
+          make demo
+          make test
+        env:
+          ONCEBERG_TEST_FULL: "1"
