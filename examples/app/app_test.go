@@ -160,3 +160,15 @@ func TestConformance(t *testing.T) {
 		conformance.TestCatalog(t, target, options)
 	})
 }
+
+func TestSystemRootsRequireHostName(t *testing.T) {
+	for mode, want := range map[string]bool{"require": false, "verify-ca": true, "verify-full": true} {
+		connector, err := newConnector("postgres://db.test/app?sslmode=" + mode)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := !connector.Config().TLSConfig.InsecureSkipVerify; got != want {
+			t.Errorf("sslmode=%s checks the host name = %t, want %t", mode, got, want)
+		}
+	}
+}

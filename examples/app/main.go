@@ -79,11 +79,25 @@ CREATE TABLE IF NOT EXISTS tables (
 	namespace TEXT[] REFERENCES namespaces, name TEXT, metadata_location TEXT NOT NULL, created_by TEXT NOT NULL,
 	PRIMARY KEY (namespace, name))`
 
-func openDatabase(ctx context.Context, dsn string) (*bun.DB, error) {
-	connector, err := pgdriver.NewDriver().OpenConnector(dsn)
+func newConnector(dsn string) (*pgdriver.Connector, error) {
+	opened, err := pgdriver.NewDriver().OpenConnector(dsn)
 	if err != nil {
 		// Don't wrap the driver's error, which may contain the password.
 		return nil, errors.New("APP_DSN is not a URL of PostgreSQL")
+	}
+	connector := opened.(*pgdriver.Connector)
+	// With sslmode=verify-ca and no sslrootcert, pgdriver accepts any publicly trusted certificate,
+	// so check the host name too.
+	if c := connector.Config().TLSConfig; c != nil && c.VerifyPeerCertificate != nil && c.RootCAs == nil {
+		c.InsecureSkipVerify = false
+	}
+	return connector, nil
+}
+
+func openDatabase(ctx context.Context, dsn string) (*bun.DB, error) {
+	connector, err := newConnector(dsn)
+	if err != nil {
+		return nil, err
 	}
 	db := bun.NewDB(sql.OpenDB(connector), pgdialect.New())
 	db.SetMaxOpenConns(20)
