@@ -216,7 +216,7 @@ func linkValues(calls []Call, lines []string, path []string) {
 
 var (
 	// linkable matches values that need no escaping and are too long to occur by chance.
-	linkable = regexp.MustCompile(`^[\w/:.%@=-]{20,}$`)
+	linkable = regexp.MustCompile(`^[\w\pL\pM /:.%@=+,()~-]{20,}$`)
 	// shellWord matches the quoted parts of a command.
 	shellWord = regexp.MustCompile(`\\'|'[^']*'|"\$\([^)]*\)"|"[^"]*"`)
 )
