@@ -10,7 +10,7 @@ FORMAT = $(LINT) fmt --enable gofumpt,goimports
 # The targets need this clone's go.work, and workspaces reject -mod=mod. An empty value selects the
 # default mode and, unlike an empty GOFLAGS, also overrides "go env -w".
 export GOWORK := auto
-USER_GOFLAGS := $(shell go env GOFLAGS)
+USER_GOFLAGS := $(shell go env GOFLAGS 2>/dev/null)
 ifneq ($(findstring -mod=mod,$(USER_GOFLAGS)),)
 export GOFLAGS := $(subst -mod=mod,-mod=,$(USER_GOFLAGS))
 endif

@@ -89,7 +89,7 @@ func startFakeEngine(t *testing.T, behaviour string) (script string, timeOut fun
 		fmt.Fprintln(commands, "stop")
 		serving.Wait()
 	})
-	return "folder='" + dir + "'\n" + engineScript, func(table string) {
+	return "folder=" + testkit.ShellQuote(dir) + "\n" + engineScript, func(table string) {
 		if cancel, ok := waiting.Load(table); ok {
 			cancel.(context.CancelFunc)()
 		}
@@ -343,7 +343,7 @@ func TestHeavyRunEngine(t *testing.T) {
 // table has no second append.
 func TestHeavySecondAppend(t *testing.T) {
 	t.Parallel()
-	for script, want := range map[string]int{"APPEND && APPEND": 24, "mkdir " + t.TempDir() + "/$CONFORM_TABLE && APPEND": 12} {
+	for script, want := range map[string]int{"APPEND && APPEND": 24, "mkdir " + testkit.ShellQuote(t.TempDir()) + "/$CONFORM_TABLE && APPEND": 12} {
 		report, err := runFakeEngine(t, "no retry", script)
 		if err != nil {
 			t.Fatal(err)

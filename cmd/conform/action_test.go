@@ -4,6 +4,7 @@ package main
 
 import (
 	"fmt"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -39,7 +40,7 @@ func TestHeavyAction(t *testing.T) {
 		t.Fatal(err)
 	}
 	env := append(os.Environ(),
-		"PROGRAMS=conform", "TARGETS="+runtime.GOOS+"/"+runtime.GOARCH, "RELEASES=file://"+releases, "VERSION=v1.2.3",
+		"PROGRAMS=conform", "TARGETS="+runtime.GOOS+"/"+runtime.GOARCH, "RELEASES="+(&url.URL{Scheme: "file", Path: releases}).String(), "VERSION=v1.2.3",
 		"GITHUB_ACTION_PATH="+dir, "RUNNER_TEMP="+temp, "GITHUB_STEP_SUMMARY="+summary,
 		"CONFORM_URL="+startServer(t, `{"idempotency-key-lifetime":"PT0S"}`), "CONFORM_ONLY=server/lifetime")
 	run := func(command string) (string, error) {
@@ -49,10 +50,10 @@ func TestHeavyAction(t *testing.T) {
 		return string(output), err
 	}
 	release, program := filepath.Join(releases, "download", "v1.2.3"), "conform_"+runtime.GOOS+"_"+runtime.GOARCH
-	build := "../../scripts/dist v1.2.3 " + release
+	build := "../../scripts/dist v1.2.3 " + testkit.ShellQuote(release)
 	if testkit.Short() { // the settings of scripts/dist need a second compilation of all packages
 		build = fmt.Sprintf(`mkdir -p %[1]s && go build -ldflags='-s -X main.release=v1.2.3' -o %[1]s/%[2]s . &&
-			cd %[1]s && { sha256sum %[2]s || shasum -a 256 %[2]s; } >SHA256SUMS`, release, program)
+			cd %[1]s && { sha256sum %[2]s || shasum -a 256 %[2]s; } >SHA256SUMS`, testkit.ShellQuote(release), program)
 	}
 	if output, err := run(build); err != nil {
 		t.Fatalf("building conform failed: %v\n%s", err, output)
@@ -61,7 +62,7 @@ func TestHeavyAction(t *testing.T) {
 	if output, err := run(steps[0].Run); err != nil {
 		t.Fatalf("step %q failed: %v\n%s", steps[0].Name, err, output)
 	}
-	if output, err := run(filepath.Join(temp, "conform") + " --version"); err != nil || !strings.Contains(output, "v1.2.3") {
+	if output, err := run(`"$RUNNER_TEMP/conform" --version`); err != nil || !strings.Contains(output, "v1.2.3") {
 		t.Errorf("the version is %q, %v", output, err)
 	}
 	if output, err := run(`cd "$RUNNER_TEMP" && "$GITHUB_ACTION_PATH/install" bin/conform && bin/conform --version`); err != nil {

@@ -17,7 +17,7 @@ func InstallCommand(name string) string {
 	if runtime.GOOS == "darwin" {
 		return "brew install " + name
 	}
-	return "apt-get install " + name
+	return "sudo apt-get install " + name
 }
 
 // Need calls [Missing] unless every program is in PATH.

@@ -105,3 +105,17 @@ func TestMakeResolvesSpecDirectory(t *testing.T) {
 		}
 	}
 }
+
+func TestMakeTestReportsMissingPrograms(t *testing.T) {
+	testkit.Need(t, "make")
+	c := newCheckout(t, "Makefile", "scripts/aliases.mk", "scripts/test-quick")
+	c.stub("bin/go", "")
+	c.stub("scripts/deps", "exit 1")
+	c.stub("scripts/download", "")
+	c.write("events", `{"Output":"    a_test.go:1: missing program: install curl\n"}`+"\n")
+	c.stub("scripts/test-group", `echo "full=$ONCEBERG_TEST_FULL"; cat events events >"$GOTESTSUM_JSONFILE"; exit "${CODE:-0}"`)
+
+	c.run("make test", 0, "full=0", "2 skipped: install curl")
+	c.run("CODE=1 make test", 2, "2 skipped: install curl")
+	c.run("ONCEBERG_TEST_FULL=1 make test", 2)
+}

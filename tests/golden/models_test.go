@@ -118,7 +118,7 @@ func newVariantValidators(t *testing.T, a *generator.Analysis) map[string]map[st
 	compiler.AssertFormat()
 	decoded, err := jsonschema.UnmarshalJSON(bytes.NewReader(spec.Root.JSON()))
 	if err == nil {
-		err = compiler.AddResource("spec.json", decoded)
+		err = compiler.AddResource("file:///spec.json", decoded)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -129,7 +129,7 @@ func newVariantValidators(t *testing.T, a *generator.Analysis) map[string]map[st
 		for _, variant := range slices.Concat(union.Get("oneOf").Elements(), union.Get("anyOf").Elements()) {
 			if ref, ok := variant.Ref(); ok {
 				at := pointers[originalSchema(maps.Keys(pointers), a.Repaired.Resolve(variant))]
-				validators[name][oapi.TypeName(ref.Last())] = compiler.MustCompile("spec.json" + at.Ref())
+				validators[name][oapi.TypeName(ref.Last())] = compiler.MustCompile("file:///spec.json" + at.Ref())
 			}
 		}
 	}

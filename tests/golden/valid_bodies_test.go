@@ -118,10 +118,10 @@ func (op namedOperation) validator(t *testing.T) *jsonschema.Schema {
 	t.Helper()
 	compiler := jsonschema.NewCompiler()
 	root := members{"allOf": []any{op.schema}, "components": members{"schemas": levelSchemas}}
-	if err := compiler.AddResource("body.json", root); err != nil {
+	if err := compiler.AddResource("file:///body.json", root); err != nil {
 		t.Fatal(err)
 	}
-	return compiler.MustCompile("body.json")
+	return compiler.MustCompile("file:///body.json")
 }
 
 func (op namedOperation) send(t *testing.T, h *harness, mediaType string, body []byte) (got served) {

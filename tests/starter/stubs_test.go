@@ -72,7 +72,7 @@ func TestOtherAPIsPage(t *testing.T) {
 	r.Save("openapi.yaml", manual.Read(t, root, "examples/orders/openapi.yaml"))
 	r.Exports += `twice() { "$@"; echo; "$@"; }` + "\n"
 	r.Machine = strings.NewReplacer(
-		"gen init --generate --spec openapi.yaml", initFromCheckout(t, r.Folder, "--spec '"+r.Folder+"/openapi.yaml'"),
+		"gen init --generate --spec openapi.yaml", initFromCheckout(t, r.Folder, "--spec "+testkit.ShellQuote(r.Folder+"/openapi.yaml")),
 		"curl ", "twice curl -sS ",
 		// Listen on a free port, and print its URL.
 		`"log"`, `"fmt"; "log"; "net"`,
@@ -93,5 +93,6 @@ func initFromCheckout(t *testing.T, dir, flags string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return fmt.Sprintf("(cd '%s' && '%s' init --generate --dir '%s' %s)", checkout, buildGen(t), dir, flags)
+	return fmt.Sprintf("(cd %s && %s init --generate --dir %s %s)",
+		testkit.ShellQuote(checkout), testkit.ShellQuote(buildGen(t)), testkit.ShellQuote(dir), flags)
 }

@@ -118,8 +118,9 @@ func TestEmptyFiles(t *testing.T) {
 			t.Errorf("request with a revoked token returned %d %s, want 401", status, text)
 		}
 	}
+	unquoted := strings.ReplaceAll(log.String(), `"`, "") // slog quotes a path with spaces
 	for _, file := range []string{tokens, clients} {
-		if !strings.Contains(log.String(), "level=WARN") || !strings.Contains(log.String(), "file="+file) {
+		if !strings.Contains(log.String(), "level=WARN") || !strings.Contains(unquoted, "file="+file) {
 			t.Errorf("want a warning that names %s; log: %s", file, &log)
 		}
 	}

@@ -24,6 +24,7 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/catalog"
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/specwatch"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
 	"github.com/onceberg/onceberg/runtime"
@@ -60,7 +61,7 @@ func newConfig(t testing.TB, config catalog.Config, databaseKind string) catalog
 	}
 	config.DB = db
 	if config.Warehouse == "" {
-		config.Warehouse = "file:" + t.TempDir()
+		config.Warehouse = "file:" + testkit.URLSafeTempDir(t)
 	}
 	if config.Logger == nil {
 		config.Logger = slog.New(slog.DiscardHandler)

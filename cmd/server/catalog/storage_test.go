@@ -347,7 +347,8 @@ func TestPurgeSkipsDisallowedLocations(t *testing.T) {
 		setStatistics("partition-statistics", "file://"+file), addSnapshot(1, file))))
 	s.purge(t, "t")
 	checkOutside(t, outside)
-	if left := s.metadataFiles(); len(left) != 0 || !strings.Contains(log.String(), "files=3 first="+file) {
+	unquoted := strings.ReplaceAll(log.String(), `"`, "") // slog quotes a path with spaces
+	if left := s.metadataFiles(); len(left) != 0 || !strings.Contains(unquoted, "files=3 first="+file) {
 		t.Errorf("remaining metadata files = %q, want none and a warning about the 3 kept files; log: %s", left, &log)
 	}
 }

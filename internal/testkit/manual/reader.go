@@ -49,7 +49,7 @@ func NewReader(t *testing.T) *Reader {
 
 // AddToPath prepends a directory to PATH for subsequent commands.
 func (r *Reader) AddToPath(dir string) {
-	r.Exports += "export PATH='" + dir + `':"$PATH"` + "\n"
+	r.Exports += "export PATH=" + testkit.ShellQuote(dir) + `:"$PATH"` + "\n"
 }
 
 // Step matches a code block, along with the file name if the preceding sentence ends with one.

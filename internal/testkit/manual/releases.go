@@ -5,6 +5,7 @@ package manual
 import (
 	"os/exec"
 
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
@@ -23,6 +24,6 @@ func (r *Reader) InitWithRelease(commit string) {
 // UpgradeLibrary points the project at a checkout and follows the steps in its docs/upgrade.md that
 // apply to every server.
 func (r *Reader) UpgradeLibrary(checkout string) {
-	r.Run("go mod edit -replace 'github.com/onceberg/onceberg=" + checkout + "'")
+	r.Run("go mod edit -replace github.com/onceberg/onceberg=" + testkit.ShellQuote(checkout))
 	r.Follow(Between(r.t, Read(r.t, checkout, "docs/upgrade.md"), "\n## Your own server\n", "\n### "))
 }

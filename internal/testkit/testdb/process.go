@@ -31,7 +31,7 @@ func (k *kind) find(binary string) (string, error) {
 			}
 		}
 	}
-	return "", fmt.Errorf("%s is %w (%s not found); run `make deps` or `%s`, or set %s",
+	return "", fmt.Errorf("%s is %w (%s not found); run `%s`, or set %s",
 		k.name, errNotInstalled, binary, k.setup, k.variable)
 }
 

@@ -171,7 +171,7 @@ func TestMissingProgram(t *testing.T) {
 	for name, get := range servers {
 		t.Run(name, func(t *testing.T) {
 			err := testdb.ErrMissingProgram(get.shared(t))
-			if err == nil || !regexp.MustCompile("make deps.*(apt-get install|scripts/deps mysql)").MatchString(err.Error()) {
+			if err == nil || !regexp.MustCompile("run `.*(apt-get install|brew install|scripts/deps mysql)").MatchString(err.Error()) {
 				t.Errorf("the error lacks installation instructions: %v", err)
 			}
 		})

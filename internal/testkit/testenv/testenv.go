@@ -12,6 +12,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"regexp"
 	"strings"
 )
@@ -43,13 +44,17 @@ func isolate() (err error) {
 	}
 	// Unlike Go, curl and Python send loopback requests to a proxy. Downloads may need that proxy,
 	// so it stays.
-	noProxy := "127.0.0.1,localhost," + cmp.Or(os.Getenv("NO_PROXY"), os.Getenv("no_proxy"))
-	overrides["NO_PROXY"] = noProxy
-	overrides["no_proxy"] = noProxy
+	for name, otherCase := range map[string]string{"NO_PROXY": "no_proxy", "no_proxy": "NO_PROXY"} {
+		if hosts := cmp.Or(os.Getenv(name), os.Getenv(otherCase)); hosts != "*" {
+			overrides[name] = "127.0.0.1,localhost," + hosts
+		}
+	}
 
-	// Workspaces reject -mod=mod. An empty value selects the default.
-	if flags := os.Getenv("GOFLAGS"); flags != "" {
-		overrides["GOFLAGS"] = strings.ReplaceAll(flags, "-mod=mod", "-mod=")
+	// Clearing GOWORK enables our workspace, which rejects -mod=mod. The flag may come from
+	// "go env -w", and an empty value selects the default.
+	if os.Getenv("GOWORK") == "off" {
+		flags, _ := exec.Command("go", "env", "GOFLAGS").Output() // without go, the flags don't matter
+		overrides["GOFLAGS"] = strings.ReplaceAll(strings.TrimSpace(string(flags)), "-mod=mod", "-mod=")
 	}
 
 	for _, variable := range os.Environ() {

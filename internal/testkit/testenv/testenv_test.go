@@ -17,11 +17,13 @@ func TestIsolate(t *testing.T) {
 		{"GOWORK", "off", ""},
 		{"GOFLAGS", "-mod=mod -modcacherw", "-mod= -modcacherw"},
 		{"NO_PROXY", "mirror.example", "127.0.0.1,localhost,mirror.example"},
+		{"no_proxy", "*", "*"},
 		{"http_proxy", "http://127.0.0.1:1", "http://127.0.0.1:1"},
 		{"CATALOG_TEST_DSN", "sqlite:test.db", "sqlite:test.db"},
 		{"ONCEBERG_TEST_FULL", "1", "1"},
 		{"ONCEBERG_SPEC_DIR", "specs", "specs"},
 	} {
+		t.Setenv("GOWORK", "off")
 		t.Setenv(c.name, c.exported)
 		if err := isolate(); err != nil {
 			t.Fatal(err)

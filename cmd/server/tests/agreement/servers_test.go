@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/onceberg/onceberg/cmd/server/internal/testminio"
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/manual"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
@@ -79,7 +80,7 @@ func buildStarter(t *testing.T, diffs map[string]string) launcher {
 	overlay, err := json.Marshal(struct{ Replace map[string]string }{replaced})
 	check(t, err)
 	project.Save("overlay.json", string(overlay))
-	project.Run(`go run -C '` + source + `' -overlay "$PWD/overlay.json" -exec cp . "$PWD/starter"`)
+	project.Run(`go run -C ` + testkit.ShellQuote(source) + ` -overlay "$PWD/overlay.json" -exec cp . "$PWD/starter"`)
 
 	return func(t *testing.T, dsn string) node {
 		b, endpoint := startBucket(t)

@@ -48,7 +48,7 @@ func TestStarterUpgrade(t *testing.T) {
 			p.RestartServer()
 			p.checkDataAndPermissions()
 
-			p.Machine = strings.NewReplacer("../onceberg", "'"+current.source+"'", "53398fde", p.release.commit)
+			p.Machine = strings.NewReplacer("../onceberg", testkit.ShellQuote(current.source), "53398fde", p.release.commit)
 			starter.upgrade(p)
 			p.checkDataAndPermissions()
 			p.Follow(p.upgradeSteps("### Verify access control", "\n## "))

@@ -55,7 +55,10 @@ func TestCheckLocation(t *testing.T) {
 // Every spelling of a location resolves to the same string.
 func TestResolve(t *testing.T) {
 	t.Parallel()
-	home := t.TempDir()
+	home, err := filepath.EvalSymlinks(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
 	link(t, home, filepath.Join(home, "alias"))
 	for _, c := range []struct{ location, resolved, dir string }{
 		{"file://" + home + "//a/b/", home + "/a/b", home + "/a"},

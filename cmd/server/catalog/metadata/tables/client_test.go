@@ -19,6 +19,7 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/tables"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 // testCatalog is a single-table catalog that lets iceberg-go's client commit through the metadata
@@ -37,7 +38,7 @@ func newTestCatalog(t *testing.T, version string) *testCatalog {
 	if err != nil {
 		t.Fatal(err)
 	}
-	created, err := request.Build("file:"+t.TempDir(), time.Now(), uuid.NewString)
+	created, err := request.Build("file:"+testkit.URLSafeTempDir(t), time.Now(), uuid.NewString)
 	if err != nil {
 		t.Fatal(err)
 	}
