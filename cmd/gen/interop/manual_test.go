@@ -82,13 +82,14 @@ const (
 // reader extends manual.Reader with the steps that need tools other than Go and gen.
 type reader struct {
 	*manual.Reader
-	t *testing.T
+	t     *testing.T
+	proxy readerProxy
 }
 
 func newReader(t *testing.T) *reader {
 	bin := t.TempDir()
 	runShell(t, interop.Root, `go build -o "$1" -ldflags "-s -X 'github.com/onceberg/onceberg/internal/version.checkout=$PWD'" ./cmd/gen`, bin)
-	r := &reader{manual.NewReader(t), t}
+	r := &reader{Reader: manual.NewReader(t), t: t}
 	r.AddToPath(bin)
 	return r
 }
