@@ -39,7 +39,7 @@ func newApp(db *bun.DB, secret []byte) (*echo.Echo, *echo.Group) {
 	})
 	group.GET("/v1/reports/:id", func(c echo.Context) error {
 		var r report
-		id, _ := strconv.ParseInt(c.Param("id"), 10, 64) // no report has the ID 0
+		id, _ := strconv.ParseInt(c.Param("id"), 10, 64) // an invalid ID matches no report
 		err := db.NewSelect().Model(&r).Where("id = ?", id).Scan(c.Request().Context())
 		if errors.Is(err, sql.ErrNoRows) {
 			return echo.NewHTTPError(http.StatusNotFound, "no such report")

@@ -43,7 +43,7 @@ func (s *store) updateTable(ctx context.Context, in catalog.UpdateTableInput) (*
 				continue // another request changed the row first
 			}
 		}
-		s.files.CacheCommit(ctx, current, next) // the next request need not read the file
+		s.files.CacheCommit(ctx, current, next) // saves the next request a file read
 		runtime.SetHeader(ctx, "ETag", next.ETag())
 		return &catalog.CommitTableResponse{Metadata: next.JSON(), MetadataLocation: next.FileLocation()}, nil
 	}

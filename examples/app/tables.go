@@ -34,7 +34,7 @@ func (s *store) findTable(ctx context.Context, levels []string, name string) (*t
 }
 
 // lockTable loads a row. In transactional mode it stays locked until the request ends, so changes
-// to a table take turns. In two-phase mode the lock ends with the statement.
+// to a table are serialized. In two-phase mode the lock ends with the statement.
 func (s *store) lockTable(ctx context.Context, row *table) error {
 	return s.find(ctx, row, row.names(), "UPDATE")
 }
@@ -123,7 +123,7 @@ func (s *store) loadTable(ctx context.Context, in catalog.LoadTableInput) (*cata
 	if err != nil {
 		return nil, err
 	}
-	if runtime.NotModified(ctx, etag) { // the client has this version, and gets 304
+	if runtime.NotModified(ctx, etag) { // the client's copy is current, so it gets a 304
 		return nil, nil
 	}
 

@@ -6,7 +6,7 @@ import (
 	"github.com/onceberg/onceberg/metadata"
 )
 
-// peek returns the namespace of e if reserveName is likely to succeed, and nil otherwise. It runs
+// peek returns e's namespace if reserveName is likely to succeed, and nil otherwise. It runs
 // outside the transaction, so the caller can go on to use storage without holding a lock or a
 // connection. The result is only a hint: reserveName makes the decision and reports errors.
 func (s *server) peek(ctx context.Context, e entry, mayExist bool) *namespaceRow {
@@ -26,7 +26,7 @@ func (s *server) peek(ctx context.Context, e entry, mayExist bool) *namespaceRow
 	return row
 }
 
-// precheckName returns the error of reserveName early, without locking a name that is available.
+// precheckName returns reserveName's error early, without locking an available name.
 func (s *server) precheckName(ctx context.Context, e entry, mayExist bool) error {
 	if s.peek(ctx, e, mayExist) != nil {
 		return nil
@@ -34,7 +34,7 @@ func (s *server) precheckName(ctx context.Context, e entry, mayExist bool) error
 	return s.reserveName(ctx, e, mayExist)
 }
 
-// writeAndReserve writes the first metadata file of e, then reserves its name. build returns the
+// writeAndReserve writes e's first metadata file, then reserves its name. build returns the
 // file for a default location, and runs again if the namespace's location changed in between.
 func (s *server) writeAndReserve(ctx context.Context, e entry, build func(location string) (*metadata.File, error)) error {
 	peeked := s.peek(ctx, e, false)

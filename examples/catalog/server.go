@@ -27,7 +27,7 @@ type server struct {
 	selectUnlocked func() *bun.SelectQuery
 	// checkDB checks the database on dedicated connections, so it never queues behind requests.
 	checkDB func(context.Context) error
-	// registrations limits concurrent calls of registerTable. Each holds its file in memory while it
+	// registrations limits concurrent registerTable calls. Each holds its file in memory while it
 	// waits for the namespace lock, so a bulk import would otherwise exhaust -limits.work.
 	registrations chan struct{}
 	// files reads, caches and writes the metadata files.
@@ -41,7 +41,7 @@ type server struct {
 func openServer(ctx context.Context, dsn string, folders ...string) (s *server, err error) {
 	s = &server{}
 	file := filepath.Join(folders[0], sqliteFile)
-	s.files, err = metadata.OpenWarehouse(folders, file) // no client may choose the database as a location
+	s.files, err = metadata.OpenWarehouse(folders, file) // clients can't use the database file as a location
 	if err != nil {
 		return nil, err
 	}

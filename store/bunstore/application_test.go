@@ -119,7 +119,7 @@ func TestStoreNeverCallsTenantFunctions(t *testing.T) {
 }
 
 func credit(ctx context.Context, db *bun.DB, name string, amount int) error {
-	tx := sqlstore.DB(ctx, db) // the transaction of the request
+	tx := sqlstore.DB(ctx, db) // the request's transaction
 	var balance int
 	err := tx.QueryRowContext(ctx, "SELECT balance FROM account WHERE name = ? FOR UPDATE", name).Scan(&balance)
 	if err != nil {

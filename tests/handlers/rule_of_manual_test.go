@@ -8,7 +8,7 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// protectHR lets only Alice use the namespace hr and the namespaces below it.
+// protectHR lets only Alice use the hr namespace and its descendants.
 func protectHR(_ context.Context, req *runtime.Request) error {
 	if req.Principal == "alice" {
 		return nil
@@ -25,7 +25,7 @@ func protectHR(_ context.Context, req *runtime.Request) error {
 	return nil
 }
 
-// namespacesOf returns all namespaces that a request uses. An error refuses the request.
+// namespacesOf returns all namespaces that a request uses. An error rejects the request.
 func namespacesOf(req *runtime.Request) ([][]string, error) {
 	inPath, err := req.NamespaceLevels()
 	if err != nil {
@@ -41,10 +41,10 @@ func namespacesOf(req *runtime.Request) ([][]string, error) {
 		inBody, err := namespacesInBody(req)
 		return append(inBody, inPath), err
 	case "registerTable", "registerView":
-		return nil, runtime.Errorf(http.StatusForbidden, "", "The file of a registration may belong to hr")
+		return nil, runtime.Errorf(http.StatusForbidden, "", "Only alice may register metadata files, which could belong to hr")
 	}
 	if inPath == nil {
-		return nil, runtime.Errorf(http.StatusForbidden, "", "The rule cannot find the names of %s", req.Operation.ID)
+		return nil, runtime.Errorf(http.StatusForbidden, "", "Cannot determine which namespaces %s uses", req.Operation.ID)
 	}
 	return [][]string{inPath}, nil
 }
