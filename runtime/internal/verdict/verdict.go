@@ -42,8 +42,9 @@ type Verdict struct {
 type Action int
 
 const (
-	// StateUnknown returns 500 CommitStateUnknownException, after which clients keep their files.
-	// It is the zero value because it is always safe.
+	// StateUnknown returns 500 CommitStateUnknownException, which tells clients to keep their
+	// files. It is the zero value because it makes no claim about the outcome. DuckDB 1.5 and
+	// ClickHouse still delete their files if a commit ends in any error, including this one.
 	StateUnknown Action = iota
 	// TryLater returns 503 with Retry-After.
 	TryLater
