@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -17,11 +18,19 @@ import (
 type diffResult struct {
 	report.Diff
 	Requests []requestdiff.Change `json:"requests"`
+	brief    bool
+}
+
+func (r diffResult) WriteText(w io.Writer) error {
+	if r.brief {
+		return r.WriteBrief(w)
+	}
+	return r.Diff.WriteText(w)
 }
 
 func newDiffCommand(c *config) *cobra.Command {
 	var format string
-	var exitCode bool
+	var brief, exitCode bool
 	cmd := &cobra.Command{
 		Use:   "diff OLD NEW",
 		Short: "Show how a spec update changes your Go code",
@@ -50,7 +59,7 @@ func newDiffCommand(c *config) *cobra.Command {
 			}
 			printWarnings(cmd, specs[1].BriefWarnings())
 			warnAboutNewMutations(cmd.ErrOrStderr(), specs[0].Plan, specs[1].Plan, settings)
-			result := diffResult{diff, requestdiff.Compare(specs[0], specs[1])}
+			result := diffResult{diff, requestdiff.Compare(specs[0], specs[1]), brief}
 			if err := writeResult(cmd, format, result); err != nil {
 				return err
 			}
@@ -63,6 +72,8 @@ func newDiffCommand(c *config) *cobra.Command {
 	cmd.Flags().StringVar(&format, "format", "text", "text or json")
 	showOnlySharedFlags(cmd,
 		"config", "overlays", "rules", "header", "router", "models", "go-names", "only", "raw", "optional", "also", "except", "validate")
+	cmd.Flags().BoolVar(&brief, "brief", false,
+		"in text output, only count compatible Go changes and spec changes, except added or removed operations")
 	cmd.Flags().BoolVar(&exitCode, "exit-code", false, "exit with status 1 if the specs differ")
 	return cmd
 }

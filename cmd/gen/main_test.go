@@ -204,6 +204,33 @@ func TestDiff(t *testing.T) {
 	}
 }
 
+func TestBriefDiff(t *testing.T) {
+	t.Parallel()
+	changed := strings.NewReplacer("listPayments", "payments.find", "type: integer", "type: number").Replace(readText(t, payments))
+	full := gen(changed, "diff", "--exit-code", payments, "-")
+	brief := gen(changed, "diff", "--exit-code", "--brief", payments, "-")
+	if brief.code != full.code || brief.stderr != full.stderr {
+		t.Errorf("gen diff --brief = %+v, want the exit code and warnings of %+v", brief, full)
+	}
+	for text, want := range map[string]bool{
+		"added    operations.payments.find:": true,
+		"removed  operations.listPayments:":  true,
+		"added    field API.PaymentsFind":    true,
+		"removed  field API.ListPayments":    true,
+		"Go symbols differ":                  true,
+		"may break clients or servers":       true,
+		"Other Go changes":                   false,
+		"added    type PaymentsFindInput":    false,
+		"Spec changes":                       false,
+		`"integer" -> "number"`:              false,
+	} {
+		line := regexp.MustCompile(".*" + text + ".*").FindString(full.stdout)
+		if line == "" || strings.Contains(brief.stdout, line) != want {
+			t.Errorf("line with %q = %q, want shown = %t in:\n%s", text, line, want, brief.stdout)
+		}
+	}
+}
+
 func TestHelp(t *testing.T) {
 	t.Parallel()
 	names := []string{"generate", "check", "report", "diff", "import", "init", "vendor"}
@@ -225,7 +252,7 @@ func TestHelpListsOnlyFlagsWithAnEffect(t *testing.T) {
 	t.Parallel()
 	for command, want := range map[string]string{
 		"init": "dir generate help router spec", "vendor": "help", "import": "from help out source", "spec import": "from help out path repository revision",
-		"diff": "exit-code format help also config except go-names header models only optional overlays raw router rules validate",
+		"diff": "brief exit-code format help also config except go-names header models only optional overlays raw router rules validate",
 	} {
 		for _, args := range []string{command + " --help", "help " + command} {
 			var listed []string

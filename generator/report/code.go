@@ -173,7 +173,7 @@ func (s symbol) String() string {
 }
 
 // writeCode writes the non-empty sections about keys, rules, requests and Go code.
-func (d Diff) writeCode(w io.Writer) {
+func (d Diff) writeCode(w io.Writer, brief bool) {
 	var keys, rules, requests []string
 	for _, c := range d.requests {
 		requests = append(requests, c.String())
@@ -185,6 +185,10 @@ func (d Diff) writeCode(w io.Writer) {
 		keys = append(keys, c.describe(d.source))
 	}
 	breaking := d.breakingGoChanges()
+	otherTitle, others := "Other Go changes", d.goSection(d.Go[breaking:])
+	if brief {
+		otherTitle, others = "Operations", d.operationLines(d.Go[breaking:])
+	}
 	for _, section := range []struct {
 		title string
 		lines []string
@@ -193,15 +197,25 @@ func (d Diff) writeCode(w io.Writer) {
 		{"Rules", rules},
 		{"Requests that may now be rejected or reach another function", requests},
 		{"Go changes that may break your code", d.goSection(d.Go[:breaking])},
-		{"Other Go changes", d.goSection(d.Go[breaking:])},
+		{otherTitle, others},
 	} {
 		if len(section.lines) > 0 {
 			fmt.Fprintf(w, "%s:\n%s\n\n", section.title, strings.Join(section.lines, "\n"))
 		}
 	}
-	if len(d.Keys)+len(d.Rules)+len(d.Go)+len(requests) > 0 && len(d.Changes) > 0 {
+	if !brief && len(d.Keys)+len(d.Rules)+len(d.Go)+len(requests) > 0 && len(d.Changes) > 0 {
 		fmt.Fprintln(w, "Spec changes:")
 	}
+}
+
+// operationLines formats the API fields among changes, and the added and removed operations.
+func (d Diff) operationLines(changes []GoChange) []string {
+	isOutsideAPI := func(c GoChange) bool { return !strings.HasPrefix(c.Symbol, "API.") }
+	lines := goLines(slices.DeleteFunc(slices.Clone(changes), isOutsideAPI))
+	for _, c := range d.operations {
+		lines = append(lines, c.describe())
+	}
+	return lines
 }
 
 // breakingGoChanges returns the number of breaking changes, which are at the start of d.Go.

@@ -26,6 +26,8 @@ type Diff struct {
 	requests []requestdiff.Change
 	restored map[string]bool // Go symbols that the text output only counts
 	source   generator.Source
+
+	operations []Change // the changes that add or remove an operation
 }
 
 // Change is a difference between two specs. Old is empty if the value was added, and New if it was
@@ -176,7 +178,11 @@ func (d *Diff) addChanges(place, keyword string, old, new *document.Node) {
 		}
 	default:
 		u := d.usageOf(place)
-		d.Changes = append(d.Changes, Change{place, oldText, newText, u.affectedSides(effectOf(keyword, old, new)), u.operations})
+		change := Change{place, oldText, newText, u.affectedSides(effectOf(keyword, old, new)), u.operations}
+		d.Changes = append(d.Changes, change)
+		if keyword == "operations{}" {
+			d.operations = append(d.operations, change)
+		}
 	}
 }
 
@@ -258,22 +264,23 @@ func valuesByKey(list []child) map[string]*document.Node {
 }
 
 // WriteText writes the comparison for a terminal, one line per change.
-func (d Diff) WriteText(w io.Writer) error {
+func (d Diff) WriteText(w io.Writer) error { return d.write(w, false) }
+
+// WriteBrief is like [Diff.WriteText], but only counts the compatible Go changes and the spec
+// changes, except for those that add or remove an operation.
+func (d Diff) WriteBrief(w io.Writer) error { return d.write(w, true) }
+
+func (d Diff) write(w io.Writer, brief bool) error {
 	fmt.Fprintf(w, "old  %s\nnew  %s\n\n", d.Old, d.New)
-	d.writeCode(w)
+	d.writeCode(w, brief)
 	breaking := 0
 	for _, c := range d.Changes {
-		line := fmt.Sprintf("changed  %s: %s -> %s", c.Place, shorten(c.Old), shorten(c.New))
-		if c.Old == "" {
-			line = fmt.Sprintf("added    %s: %s", c.Place, shorten(c.New))
-		} else if c.New == "" {
-			line = fmt.Sprintf("removed  %s: %s", c.Place, shorten(c.Old))
-		}
 		if len(c.Breaks) > 0 {
 			breaking++
-			line += fmt.Sprintf("\n         may break %s: %s", strings.Join(c.Breaks, " and "), strings.Join(c.Operations, ", "))
 		}
-		fmt.Fprintln(w, line)
+		if !brief {
+			fmt.Fprintln(w, c.describe())
+		}
 	}
 	if len(d.requests) > 0 {
 		fmt.Fprintf(w, "%s requests that used to be accepted\n", count(len(d.requests), "change affects", "changes affect"))
@@ -283,6 +290,19 @@ func (d Diff) WriteText(w io.Writer) error {
 	}
 	_, err := fmt.Fprintf(w, "%s, %d may break clients or servers\n", count(len(d.Changes), "difference", "differences"), breaking)
 	return err
+}
+
+func (c Change) describe() string {
+	line := fmt.Sprintf("changed  %s: %s -> %s", c.Place, shorten(c.Old), shorten(c.New))
+	if c.Old == "" {
+		line = fmt.Sprintf("added    %s: %s", c.Place, shorten(c.New))
+	} else if c.New == "" {
+		line = fmt.Sprintf("removed  %s: %s", c.Place, shorten(c.Old))
+	}
+	if len(c.Breaks) > 0 {
+		line += fmt.Sprintf("\n         may break %s: %s", strings.Join(c.Breaks, " and "), strings.Join(c.Operations, ", "))
+	}
+	return line
 }
 
 // shorten truncates long text.
