@@ -11,8 +11,8 @@ import (
 	"github.com/onceberg/onceberg/generator/internal/tags"
 )
 
-// tagMapper completes the mappings of numeric and boolean discriminators, for which OpenAPI's
-// default value, the variant's name, is invalid.
+// tagMapper completes the mappings of discriminators for which OpenAPI's default value, the
+// variant's name, is invalid: numbers, booleans, and enums that a parent schema maps.
 type tagMapper struct {
 	*repairer
 	original  *document.Document // has the constants that the repairs remove
@@ -20,16 +20,24 @@ type tagMapper struct {
 	done      map[*document.Node]bool
 }
 
-// mapLiteralTags runs a tagMapper. It must run after the repairs that read mappings, or it would
+// completeTags runs a tagMapper. It must run after the repairs that read mappings, or it would
 // change the Go types they produce.
-func (r *repairer) mapLiteralTags(original *document.Document) {
+func (r *repairer) completeTags(original *document.Document) {
 	m := tagMapper{r, original, map[origin.Position]*document.Node{}, map[*document.Node]bool{}}
 	original.WalkSchemas(func(_ document.Pointer, n *document.Node) {
 		if n.Line > 0 {
 			m.originals[origin.Of(n)] = n
 		}
 	})
-	r.WalkSchemas(func(_ document.Pointer, n *document.Node) { m.complete(n) })
+	r.WalkSchemas(func(_ document.Pointer, n *document.Node) {
+		if !n.Has("discriminator") {
+			return
+		}
+		m.complete(n)
+		for _, variant := range variants(n) {
+			m.inheritValues(n, variant)
+		}
+	})
 }
 
 // tagOf describes a property of a repaired schema.
@@ -132,9 +140,13 @@ func (v literalVariant) freeLiterals(mapping *document.Node, all []literalVarian
 	return values
 }
 
-// warnAboutUnmappedVariants warns about each variant that no number or boolean selects.
+// warnAboutUnmappedVariants warns about each variant that no number or boolean selects, and about
+// each union that ignores a parent's mapping.
 func (r *repairer) warnAboutUnmappedVariants() {
 	WalkTyped(r.Document, func(p document.Pointer, union *document.Node) {
+		if own := union.Get("discriminator"); own != nil && r.ignoredMappings[origin.Of(own)] != "" {
+			r.warn(document.Warning{Pointer: p, Problem: r.ignoredMappings[origin.Of(own)]})
+		}
 		if !union.Has(extension.Literals) {
 			return
 		}

@@ -61,6 +61,7 @@ func Apply(d *document.Document, opts Options) ([]Repair, error) {
 func Run(d *document.Document, opts Options) (Result, error) {
 	r := &repairer{Document: d, repairs: []Repair{}, useGoNames: opts.GoNames, idiomatic: opts.Idiomatic}
 	r.handledGoNames = map[origin.Position]bool{}
+	r.ignoredMappings = map[origin.Position]string{}
 	r.isUnsimplified = d.Root.Has(extension.Unsimplified)
 	ifIdiomatic := func(step func()) func() {
 		if opts.Idiomatic {
@@ -97,7 +98,7 @@ func Run(d *document.Document, opts Options) (Result, error) {
 		ifIdiomatic(r.markEnums),
 		r.keepUntypedAsRaw,
 		r.removeDiscriminatorFields,
-		func() { r.mapLiteralTags(original) },
+		func() { r.completeTags(original) },
 		r.breakRequiredCycles,
 		r.addTextTypes,
 		r.applySchemaGoNames,
@@ -134,6 +135,8 @@ type repairer struct {
 	goNames        map[origin.Position]*document.Node // x-go-name of schemas, parameters and enum values
 	handledGoNames map[origin.Position]bool           // see Result.HandledGoName
 	constants      []collision.Claim
+
+	ignoredMappings map[origin.Position]string // warnings by discriminator, held until pointers are final
 }
 
 // report records a repair. name is the kind of repair, as in Repair.

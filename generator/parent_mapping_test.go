@@ -1,0 +1,56 @@
+package generator_test
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestUnionInheritsParentMapping(t *testing.T) {
+	t.Parallel()
+	const schemas = `A: {oneOf: [{@Card}, {@Cash}], discriminator: {propertyName: k}}
+Parent: {properties: {k: {@Kind}}, discriminator: {propertyName: k, mapping: {card: Card, cash: Cash}}}
+Kind: {type: string, enum: [cash, visa, card]}
+Card: {allOf: [{@Parent}, {properties: {holder: {type: string}}}]}
+Cash: {allOf: [{@Parent}, {properties: {till: {type: string}}}]}
+Middle: {allOf: [{@Parent}]}
+Visa: {allOf: [{@Card}, {properties: {pin: {type: string}}}]}`
+	const enum, holder, second = ", enum: [cash, visa, card]", "holder: {type: string}", ", {@Cash}]"
+	for name, c := range map[string]struct {
+		edits  []string
+		values string // that select Card
+		warns  bool
+	}{
+		"oneOf":                    {nil, `"card"`, false},
+		"anyOf":                    {[]string{"oneOf", "anyOf"}, `"card"`, false},
+		"grandparent":              {[]string{"Card: {allOf: [{@Parent}", "Card: {allOf: [{@Middle}"}, `"card"`, false},
+		"enum in allOf":            {[]string{"{@Kind}", "{allOf: [{@Kind}]}"}, `"card"`, false},
+		"union in allOf":           {[]string{"A: {", "A: {allOf: [{required: [k]}, {", "k}}", "k}}]}"}, `"card"`, false},
+		"one subtype":              {[]string{second, "]"}, `"card"`, false},
+		"one subtype, shared enum": {[]string{second, "]", holder, "k: {@Kind}"}, `"card"`, false},
+		"const on the subtype":     {[]string{second, "]", enum, "", holder, "k: {allOf: [{const: card}]}"}, `"card"`, false},
+		"own enum":                 {[]string{holder, "k: {enum: [visa, card]}"}, `"visa", "card"`, false},
+		"several values":           {[]string{"cash: Cash", "cash: Cash, visa: Card"}, `"card", "visa"`, false},
+		"unlisted subtype":         {[]string{"card: Card", "visa: Visa, card: Card"}, `"card", "visa"`, false},
+		"listed subtype":           {[]string{"card: Card", "visa: Visa, card: Card", second, ", {@Visa}]"}, `"card"`, false},
+		"partial mapping":          {[]string{"k}}", "k, mapping: {cash: Cash}}}"}, `"card"`, false},
+		"own mapping":              {[]string{"k}}", "k, mapping: {visa: Card}}}"}, `"visa"`, false},
+		"numbers":                  {[]string{"string" + enum, "integer, enum: [1, 2]", "card:", "1:", "cash:", "2:"}, `"1"`, false},
+		"other property":           {[]string{"k}}", "j}}"}, `"Card"`, false},
+		"no parent mapping":        {[]string{enum, "", ", mapping: {card: Card, cash: Cash}", ""}, `"Card"`, false},
+		"no enum":                  {[]string{enum, ""}, `"Card"`, true},
+		"names in the enum":        {[]string{"card", "bank", "visa,", "Card,"}, `"Card"`, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			spec := specWith(strings.Split(strings.NewReplacer(c.edits...).Replace(schemas), "\n")...)
+			var warnings []string
+			if c.warns {
+				warnings = []string{"doesn't repeat the parent schema's mapping"}
+			}
+			config := defaultConfig()
+			for _, config.Models = range []int{1, 2} {
+				expectCode(t, spec, config, `", `+c.values+") }|Values: []string{"+c.values+"}", warnings...)
+			}
+		})
+	}
+}
