@@ -29,6 +29,9 @@ func render(t *testing.T, text string) string {
 // full fills a comment line to column 97.
 var full = strings.Repeat("word ", 18) + "last"
 
+// half is long enough to look like a line of wrapped prose.
+var half = strings.Repeat("word ", 9) + "last"
+
 var cases = map[string]struct{ text, want string }{
 	"one line is not a heading": {"The table must not exist", "// The table must not exist.\n"},
 	"no period after a URL":     {"See https://example.com/a", "// See https://example.com/a\n"},
@@ -54,6 +57,13 @@ var cases = map[string]struct{ text, want string }{
 	"Go directives":             {"go:generate rm x\n\n//line x:1\n\n*/", "// go:generate rm x.\n//\n// //line x:1\n//\n// */\n"},
 	"deprecation":               {"Deprecated: use U.", "// (Deprecated) use U.\n"},
 	"build constraint in code":  {"```\n+build ignore\n```", "//\t\"+build\" ignore\n"},
+	"plus in code":              {"```\n+name\n-name\n```", "//\t+name\n//\t-name\n"},
+	"plus in definitions":       {"+name: up\n+builder: up.", "// +name: up\n// +builder: up.\n"},
+	"markers":                   {"+optional\n+k8s:open\n+listType=map", "// \"+optional\"\n// \"+k8s:open\"\n// \"+listType=map\"\n"},
+	"long definitions":          {half + "\nOPEN - " + half + "\nON HOLD – no.", "// " + half + "\n// OPEN - " + half + "\n// ON HOLD – no.\n"},
+	"wrapped definition":        {"`a`: b\n" + half + "\n`c`: d.", "// `a`: b " + half + "\n// `c`: d.\n"},
+	"definitions in a list":     {"- state\n  0=off\n  1=on", "//   - state\n//     0=off\n//     1=on\n"},
+	"colon in wrapped prose":    {half + "\nURL: a link.", "// " + half + " URL: a link.\n"},
 	"linter":                    {"//nolint:all", "// //\"nolint:all\"\n"},
 	"deprecation at a break":    {full + " Deprecated: no.", "// " + strings.TrimSuffix(full, " last") + "\n// last Deprecated: no.\n"},
 	"constraint at a break":     {full + " +build x.", "// " + strings.TrimSuffix(full, " last") + "\n// last +build x.\n"},

@@ -222,7 +222,7 @@ func (r *reader) readList() block {
 // continue it.
 func (r *reader) readItemText(first string) string {
 	parts := []string{first}
-	for r.next(); r.atProse(); r.next() {
+	for r.next(); r.atProse() && !r.atDefinition(definition.MatchString(first)); r.next() {
 		parts = append(parts, r.peek(0))
 	}
 	return linkDefinition.ReplaceAllString(strings.Join(parts, " "), "$1: $2")
@@ -236,12 +236,15 @@ func (r *reader) readParagraph() block {
 	var text strings.Builder
 	previous := strings.TrimSpace(r.next())
 	text.WriteString(" " + previous)
+	inDefinitions := false
 	for r.atProse() {
 		if strings.HasSuffix(previous, ":") && isIndentedCode(r.lines[0]) {
 			break
 		}
+		inDefinitions = inDefinitions || definition.MatchString(previous)
+		isDefinition := r.atDefinition(inDefinitions || strings.HasSuffix(previous, ":"))
 		line := strings.TrimSpace(r.next())
-		if keepsLineBreak(previous, line) {
+		if isDefinition || keepsLineBreak(previous, line) {
 			text.WriteString("\n")
 		}
 		text.WriteString(" " + line)
@@ -257,14 +260,20 @@ func keepsLineBreak(previous, line string) bool {
 	first, _ := utf8.DecodeRuneInString(line)
 	endsSentence := strings.ContainsAny(previous[len(previous)-1:], ".:!?")
 	if unicode.IsLower(first) {
-		isInList := definition.MatchString(previous) || strings.HasSuffix(previous, ":")
-		return isInList && definition.MatchString(line)
+		return false
 	}
 	return endsSentence || len(previous) < shortLine
 }
 
-// definition matches a line that explains a value, as in "paused: waits for a signal".
-var definition = regexp.MustCompile(`^\S+(:| -| =) `)
+// atDefinition reports whether the next line continues or starts a series of definitions. A single
+// match could be wrapped prose.
+func (r *reader) atDefinition(inSeries bool) bool {
+	return definition.MatchString(r.peek(0)) && (inSeries || definition.MatchString(r.peek(1)))
+}
+
+// definition matches a line that explains a value, as in "paused: waits for a signal",
+// "ON HOLD - waits" or "0=off".
+var definition = regexp.MustCompile(`^(\S+|[^\p{Ll}*+-]\S*( \S+){1,2})(:| +[-–—=:][->]?) |^\w+=\S`)
 
 // unfinished matches text that ends in a word or a code span, rather than in punctuation, a URL, a
 // regular expression or an unquoted identifier.
