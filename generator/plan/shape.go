@@ -91,6 +91,7 @@ func (b *builder) setBody(op *Operation, operationAt document.Pointer) {
 				op.MultipartNumberShape = name
 			}
 		}
+		b.warnAboutBinaryJSON(at.To("content", mediaType))
 		source := schemaSource(body.Get("content"), mediaType)
 		schema := b.shapes.flatten(at.To("content", source, "schema"))
 		if named, ok := repaired.At("content", source, "schema").Ref(); ok && componentName(schema.at) == "" {
