@@ -36,6 +36,7 @@ func TestSpecAsArgument(t *testing.T) {
 		"-version":                 "did you mean --version?",
 		"stubs --dir x -all":       "did you mean --all?",
 		"init -generate":           "did you mean --generate?",
+		"init lake":                "with --dir",
 		"-x":                       "unknown shorthand flag",
 	} {
 		if r := gen("", strings.Fields(line)...); r.code != exitError || !strings.Contains(r.stderr, want) {

@@ -53,5 +53,6 @@ func regenerateCommand(cmd *cobra.Command, source generator.Source) string {
 	if len(source.Flags) > 0 {
 		return `"gen generate" with the same flags`
 	}
-	return `"go generate ./..." (or "gen generate", if no file has a go:generate line for gen)`
+	return `"go generate ./..." (or "gen generate", if no file has a go:generate line for gen); ` +
+		`if that changes nothing, this gen may differ from the project's version, so use "go tool gen check"`
 }

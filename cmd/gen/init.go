@@ -38,7 +38,12 @@ func newInitCommand() *cobra.Command {
 			"the clone. Run \"gen vendor\" to make the module build on other machines.",
 		Example: "  gen init --dir catalog-server && cd catalog-server && go run .\n" +
 			"  gen init --generate                     only the generated package, for your own server",
-		Args: cobra.NoArgs,
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) > 0 {
+				return fmt.Errorf("unexpected argument %q; name the project's directory with --dir, or a spec with --spec", args[0])
+			}
+			return nil
+		},
 		RunE: func(cmd *cobra.Command, _ []string) error { return runInit(cmd, options) },
 	}
 	cmd.Flags().StringVar(&options.Folder, "dir", ".", "server directory")

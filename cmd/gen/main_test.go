@@ -308,6 +308,8 @@ func TestWarnings(t *testing.T) {
 	const key = "parameters: [{name: idempotency-key, in: header, schema: {type: string}}]"
 	const prefixed = "parameters: [{name: X-Idempotency-Key, in: header, schema: {type: string}}]"
 	const useHeader = "declares X-Idempotency-Key rather than Idempotency-Key, so a retry with that header runs again; set --header X-Idempotency-Key\n"
+	const twoHeaders = "    post: {operationId: a, " + key + "}\n    put: {operationId: b, " + prefixed + "}\n"
+	const renameHeader = "X-Idempotency-Key rather than Idempotency-Key, so a retry with that header runs again; for b, rename"
 	const undeclared = "no operation declares Idempotency-Key"
 	for name, c := range map[string]struct {
 		item string
@@ -339,6 +341,17 @@ func TestWarnings(t *testing.T) {
 			"    post: {operationId: a, responses: {}}\n    put: {operationId: b, responses: {}, " + prefixed + "}\n    patch: {operationId: c, responses: {}}\n",
 			[]string{"--also", "a"},
 			[]string{useHeader, "runs them again: c;"},
+		},
+		"another spelling": {
+			"    parameters: [{name: idempotence_key, in: header}]\n    post: {operationId: a}\n", nil, []string{"set --header idempotence_key\n"},
+		},
+		"two headers":            {twoHeaders, nil, []string{renameHeader}},
+		"two headers and also":   {twoHeaders, []string{"--also", "b"}, []string{renameHeader}},
+		"two headers and except": {twoHeaders, []string{"--except", "b"}, nil},
+		"only leaves out every key": {
+			"    post: {operationId: a, " + key + "}\n    put: {operationId: b}\n",
+			[]string{"--only", "b", "--except", "a"},
+			[]string{"nothing listed under --only declares"},
 		},
 		"header names the prefixed one": {"    post: {operationId: a, responses: {}, " + prefixed + "}\n", []string{"--header", "x-idempotency-key"}, nil},
 		"the spec has both headers":     {"    " + prefixed + "\n    post: {operationId: a, responses: {}, " + key + "}\n", nil, nil},

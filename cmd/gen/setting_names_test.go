@@ -71,6 +71,7 @@ func TestHeavyMessagesNameFlagOrKey(t *testing.T) {
 		{"generate", keyed, "", "", "set --models 2, or --models 1 to", `set "models: 2" in FILE, or "models: 1" to`},
 		{"generate", ownErrors, "", "", "and --models 2 for", `and "models: 2" in FILE for`},
 		{"check", keyed, "", "", `run "gen generate" with the same flags`, `run "go generate ./..."`},
+		{"check", keyed, "", "", "is stale", `use "go tool gen check"`},
 		{"diff", unkeyed, "", "", "unless you list it under --also", "unless you list it under also"},
 	} {
 		for command := range strings.FieldsSeq(c.commands) {

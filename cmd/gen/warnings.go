@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"io"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/onceberg/onceberg/generator"
 	"github.com/onceberg/onceberg/generator/plan"
+	"github.com/onceberg/onceberg/internal/codegen/keyheader"
 )
 
 // warnf prints a warning. It should have the form "problem; fix", and say where any setting that
@@ -69,7 +69,7 @@ func warnAboutMissingKeys(w io.Writer, p *plan.Plan, c generator.Settings) {
 	for _, op := range p.Operations {
 		switch {
 		case !lacksKey(p, op, c):
-		case hasOtherHeader && (!p.AcceptsKeys() || otherKeyHeaders(op) != nil): // also would be the wrong fix
+		case keyheader.Others(op) != nil, hasOtherHeader && !declaresKeys && !p.AcceptsKeys(): // also would be the wrong fix
 		case op.ID == "createView" && p.IsIceberg && declaresKeys:
 			warnf(w, "createView accepts no %s, but Iceberg's Java client sends one and retries; list it under %s",
 				p.KeyHeader, where("also"))
@@ -81,8 +81,12 @@ func warnAboutMissingKeys(w io.Writer, p *plan.Plan, c generator.Settings) {
 	switch {
 	case len(missing) == 0:
 	case !declaresKeys && !p.AcceptsKeys():
-		warnf(w, "no operation declares %s, so none is idempotent; list operations under %s, or set %s to the spec's own key header if it has one",
-			p.KeyHeader, where("also"), where("header"))
+		subject := "no operation"
+		if len(c.Only) > 0 {
+			subject = "nothing listed under " + c.Source.Name("only")
+		}
+		warnf(w, "%s declares %s, so none is idempotent; list operations under %s, or set %s to the spec's own key header if it has one",
+			subject, p.KeyHeader, where("also"), where("header"))
 	default:
 		warnf(w, "these operations accept no %s, so a retry runs them again: %s; %s",
 			p.KeyHeader, strings.Join(missing, ", "), missingKeyFix("each", c.Source))
@@ -93,11 +97,16 @@ func warnAboutMissingKeys(w io.Writer, p *plan.Plan, c generator.Settings) {
 // one, and reports whether it did. Listing operations under also doesn't silence it, because the
 // guard would still ignore the header that clients send.
 func warnAboutOtherHeader(w io.Writer, p *plan.Plan, c generator.Settings) bool {
-	if p.CountMutationsWithKey() > 0 {
-		return false
+	var affected []plan.Operation
+	var ids []string
+	for _, op := range p.Operations {
+		needsKey := op.Idempotent || lacksKey(p, op, c)
+		if needsKey && !op.DeclaresKey() && keyheader.Others(op) != nil {
+			affected = append(affected, op)
+			ids = append(ids, op.ID)
+		}
 	}
-	needsNoKey := func(op plan.Operation) bool { return !op.Idempotent && !lacksKey(p, op, c) }
-	names := otherKeyHeaders(slices.DeleteFunc(slices.Clone(p.Operations), needsNoKey)...)
+	names := keyheader.Others(affected...)
 	if len(names) == 0 {
 		return false
 	}
@@ -105,25 +114,14 @@ func warnAboutOtherHeader(w io.Writer, p *plan.Plan, c generator.Settings) bool 
 	for _, name := range names {
 		settings = append(settings, c.Source.WithValue("header", name))
 	}
-	warnf(w, "the spec declares %s rather than %s, so a retry with that header runs again; set %s%s",
-		strings.Join(names, " and "), p.KeyHeader, strings.Join(settings, " or "), c.Source.InFile("header"))
-	return true
-}
-
-// otherKeyHeaders returns the distinct request headers, apart from the configured key, whose names
-// contain "idempotency".
-func otherKeyHeaders(operations ...plan.Operation) []string {
-	var names []string
-	for _, op := range operations {
-		for _, parameter := range slices.Sorted(maps.Keys(op.Parameters)) {
-			name, isHeader := strings.CutPrefix(parameter, "header ")
-			isKnown := slices.ContainsFunc(names, func(known string) bool { return strings.EqualFold(known, name) })
-			if isHeader && !isKnown && strings.Contains(strings.ToLower(name), "idempotency") {
-				names = append(names, name)
-			}
-		}
+	fix := "set " + strings.Join(settings, " or ") + c.Source.InFile("header")
+	if p.CountMutationsWithKey() > 0 { // changing the header would take the key from the other operations
+		fix = fmt.Sprintf("for %s, rename the header in the spec and in your clients, or opt out under %s",
+			strings.Join(ids, ", "), c.Source.Where("except"))
 	}
-	return names
+	warnf(w, "the spec declares %s rather than %s, so a retry with that header runs again; %s",
+		strings.Join(names, " and "), p.KeyHeader, fix)
+	return true
 }
 
 func missingKeyFix(subject string, source generator.Source) string {
@@ -208,12 +206,12 @@ func warnAboutRedundantAlso(w io.Writer, p *plan.Plan, c generator.Settings) {
 // new or accepted a key in the old one.
 func warnAboutNewMutations(w io.Writer, old, new *plan.Plan, c generator.Settings) {
 	oldIndex := plan.NewIndex(old.Operations)
-	hasOtherHeader := warnAboutOtherHeader(w, new, c)
+	warnAboutOtherHeader(w, new, c)
 	var missing []string
 	for _, op := range new.Operations {
 		before, exists := oldIndex.Find(op.ID)
 		lackedKeyBefore := exists && !before.Idempotent
-		usesOtherHeader := hasOtherHeader && otherKeyHeaders(op) != nil
+		usesOtherHeader := keyheader.Others(op) != nil
 		if lacksKey(new, op, c) && !lackedKeyBefore && !usesOtherHeader {
 			missing = append(missing, op.ID)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/onceberg/onceberg/generator"
 	"github.com/onceberg/onceberg/generator/plan"
+	"github.com/onceberg/onceberg/internal/codegen/keyheader"
 	"github.com/onceberg/onceberg/internal/codegen/requestdiff"
 )
 
@@ -91,9 +92,9 @@ func compareKeys(old, new *plan.Plan) []KeyChange {
 }
 
 // String returns the change as a line for a terminal.
-func (c KeyChange) String() string { return c.describe(generator.Source{}) }
+func (c KeyChange) String() string { return c.describe(generator.Source{}, nil) }
 
-func (c KeyChange) describe(source generator.Source) string {
+func (c KeyChange) describe(source generator.Source, otherHeaders []string) string {
 	switch {
 	case c.Old == "" && c.New == "none":
 		return c.Operation + " is new and has no key: a retry runs it again"
@@ -101,6 +102,8 @@ func (c KeyChange) describe(source generator.Source) string {
 		return c.Operation + " is new and accepts a key (" + c.New + ")"
 	case c.New == "":
 		return c.Operation + " accepted a key and was removed"
+	case c.New == "none" && len(otherHeaders) > 0:
+		return c.Operation + " loses the key: a retry with " + strings.Join(otherHeaders, " or ") + " runs it again"
 	case c.New == "none":
 		return c.Operation + " loses the key: a retry runs it again, unless you list it under " + source.Name("also")
 	case c.Old == "none":
@@ -181,8 +184,10 @@ func (d Diff) writeCode(w io.Writer, brief bool) {
 	for _, c := range d.Rules {
 		rules = append(rules, c.String())
 	}
+	index := plan.NewIndex(d.newOperations)
 	for _, c := range d.Keys {
-		keys = append(keys, c.describe(d.source))
+		op, _ := index.Find(c.Operation)
+		keys = append(keys, c.describe(d.source, keyheader.Others(op)))
 	}
 	breaking := d.breakingGoChanges()
 	otherTitle, others := "Other Go changes", d.goSection(d.Go[breaking:])

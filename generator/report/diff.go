@@ -10,6 +10,7 @@ import (
 
 	"github.com/onceberg/onceberg/generator"
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/plan"
 	"github.com/onceberg/onceberg/internal/codegen/requestdiff"
 )
 
@@ -22,10 +23,11 @@ type Diff struct {
 	Go      []GoChange   `json:"go"` // set only by CompareWithCode
 	Changes []Change     `json:"changes"`
 
-	usages   map[string]*usage // by place
-	requests []requestdiff.Change
-	restored map[string]bool // Go symbols that the text output only counts
-	source   generator.Source
+	usages        map[string]*usage // by place
+	requests      []requestdiff.Change
+	restored      map[string]bool // Go symbols that the text output only counts
+	source        generator.Source
+	newOperations []plan.Operation
 
 	operations []Change // the changes that add or remove an operation
 }
@@ -56,6 +58,8 @@ func Compare(old, new *generator.Analysis) Diff {
 		Rules:   compareRules(old.Plan, new.Plan),
 		Changes: []Change{},
 		source:  new.Source(),
+
+		newOperations: new.Plan.Operations,
 	}
 
 	oldInterface := operationsAndComponents(old)

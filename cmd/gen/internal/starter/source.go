@@ -71,7 +71,9 @@ func noKeysError(source string, text []byte) error {
 	if _, _, err := document.Load(source, text); err != nil {
 		return err
 	}
-	return fmt.Errorf("--spec: %s declares no Idempotency-Key; use the spec of Iceberg 1.11.0 or later", source)
+	return fmt.Errorf("--spec: %s declares no Idempotency-Key; use the spec of Iceberg 1.11.0 or later, "+
+		"or run \"gen generate\" with --also and an overlay, as described in "+
+		"https://github.com/onceberg/onceberg/blob/main/docs/generator/overlays.md#advertise-keys-with-an-older-spec", source)
 }
 
 // notIcebergError explains why init can't write the starter server for another API's spec.

@@ -194,7 +194,7 @@ func TestFailureRestoresFiles(t *testing.T) {
 
 func TestSpecIsNotReplaced(t *testing.T) {
 	t.Parallel()
-	for configured, want := range map[string]string{"acme-" + specFile: "does not replace", specFile: "declares no Idempotency-Key"} {
+	for configured, want := range map[string]string{"acme-" + specFile: "does not replace", specFile: "with --also and an overlay"} {
 		dir := newDir(t, map[string]string{"onceberg.yaml": "spec: " + configured, configured: "ours", "new.yaml": "openapi: 3.0.3"})
 		if _, err := Plan(t.Context(), Options{Folder: dir, Spec: filepath.Join(dir, "new.yaml")}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", configured, err, want)
