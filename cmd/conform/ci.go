@@ -142,20 +142,21 @@ func warnAboutLegacyRaces(b conformance.Baseline, r *conformance.Report, stderr 
 
 // writeFiles writes the baseline, Markdown summary and annotations, as requested by the flags.
 func (s *ciSettings) writeFiles(b conformance.Baseline, r *conformance.Report, stderr io.Writer) error {
+	var problems []error
 	if s.writeBaseline {
 		if err := s.updateBaseline(b, r, stderr); err != nil {
-			return fmt.Errorf("--baseline: %w", err)
+			problems = append(problems, fmt.Errorf("--baseline: %w", err))
 		}
 	}
 	if s.markdown != "" {
 		if err := writeFile(s.markdown, r.WriteMarkdown); err != nil {
-			return fmt.Errorf("--markdown: %w", err)
+			problems = append(problems, fmt.Errorf("--markdown: %w", err))
 		}
 	}
 	if s.annotations {
-		return r.WriteAnnotations(stderr)
+		problems = append(problems, r.WriteAnnotations(stderr))
 	}
-	return nil
+	return errors.Join(problems...)
 }
 
 // parseCredential parses a flag value of the form [ID:]SECRET. It returns nil for an empty value.

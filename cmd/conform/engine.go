@@ -46,6 +46,9 @@ func newEngineCommand(exitCode *int) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if err := s.createDirectories(); err != nil {
+				return err
+			}
 			engine.Write = args
 			engine.OnResult = func(r conformance.EngineResult) {
 				fmt.Fprintf(c.ErrOrStderr(), "conform: %s: %s\n", r.Title, r.Outcome)

@@ -169,6 +169,22 @@ func (s *settings) validateFiles() error {
 	return nil
 }
 
+// createDirectories creates the missing directories of the output files. Call it before the run, so
+// that a bad path doesn't waste one.
+func (s *settings) createDirectories() error {
+	files := map[string]string{"--json": s.json, "--junit": s.junit, "--html": s.html, "--markdown": s.ci.markdown}
+	if s.ci.writeBaseline {
+		files["--baseline"] = s.ci.baseline
+	}
+	for flag, file := range files {
+		directory, _ := filepath.Split(file)
+		if err := os.MkdirAll(cmp.Or(directory, "."), 0o777); err != nil {
+			return fmt.Errorf("%s: %w", flag, err)
+		}
+	}
+	return nil
+}
+
 // testServer tests a server and writes the reports. It returns the exit code.
 func (s *settings) testServer(ctx context.Context, url string, stdout, stderr io.Writer) (int, error) {
 	target, err := s.target(url)
@@ -177,6 +193,9 @@ func (s *settings) testServer(ctx context.Context, url string, stdout, stderr io
 	}
 	baseline, err := s.ci.readBaseline()
 	if err != nil {
+		return 0, err
+	}
+	if err := s.createDirectories(); err != nil {
 		return 0, err
 	}
 	if s.options.RepeatRaces = s.ci.writeBaseline; !s.ci.writeBaseline {
@@ -195,14 +214,12 @@ func (s *settings) testServer(ctx context.Context, url string, stdout, stderr io
 		return 0, err
 	}
 	warnAboutLegacyRaces(s.options.Baseline, report, stderr)
-	if err := s.ci.writeFiles(baseline, report, stderr); err != nil {
-		return 0, err
-	}
+	err = s.ci.writeFiles(baseline, report, stderr)
 	writeText := report.WriteShortText
 	if s.verbose {
 		writeText = report.WriteText
 	}
-	return report.ExitCode(), s.writeReport(report, writeText, stdout, stderr)
+	return report.ExitCode(), errors.Join(err, s.writeReport(report, writeText, stdout, stderr))
 }
 
 // report is a conformance.Report or a conformance.EngineReport.
@@ -213,7 +230,9 @@ type report interface {
 }
 
 // writeReport writes the text report and any reports requested with --json, --junit or --html.
-func (s *settings) writeReport(report report, writeText func(io.Writer) error, stdout, stderr io.Writer) (err error) {
+// One that fails doesn't prevent the others.
+func (s *settings) writeReport(report report, writeText func(io.Writer) error, stdout, stderr io.Writer) error {
+	var problems []error
 	textOutput := stdout
 	for _, f := range []struct {
 		flag, file string
@@ -221,6 +240,7 @@ func (s *settings) writeReport(report report, writeText func(io.Writer) error, s
 	}{
 		{"--json", s.json, report.WriteJSON}, {"--junit", s.junit, report.WriteJUnit}, {"--html", s.html, report.WriteHTML},
 	} {
+		var err error
 		switch f.file {
 		case "":
 			continue
@@ -230,10 +250,11 @@ func (s *settings) writeReport(report report, writeText func(io.Writer) error, s
 			err = writeFile(f.file, f.write)
 		}
 		if err != nil {
-			return fmt.Errorf("%s: %w", f.flag, err)
+			problems = append(problems, fmt.Errorf("%s: %w", f.flag, err))
 		}
 	}
-	return writeText(textOutput)
+	problems = append(problems, writeText(textOutput))
+	return errors.Join(problems...)
 }
 
 func writeFile(name string, write func(io.Writer) error) error {

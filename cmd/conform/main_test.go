@@ -126,9 +126,11 @@ func TestVerbose(t *testing.T) {
 
 func TestReportFiles(t *testing.T) {
 	t.Parallel()
-	junit, html := filepath.Join(t.TempDir(), "report.xml"), filepath.Join(t.TempDir(), "report.html")
+	junit, html := filepath.Join(t.TempDir(), "new", "deep", "report.xml"), filepath.Join(t.TempDir(), "new", "report.html")
+	markdown, baseline := filepath.Join(t.TempDir(), "new", "report.md"), filepath.Join(t.TempDir(), "new", "known.txt")
+	server := startServer(t, `{"idempotency-key-lifetime":"PT30M"}`)
 	exitCode, stdout, stderr := conform(t, "--only", "server/lifetime", "--json", "-", "--junit", junit, "--html", html,
-		startServer(t, `{"idempotency-key-lifetime":"PT30M"}`))
+		"--markdown", markdown, "--baseline", baseline, "--write-baseline", server)
 	if exitCode != conformance.ExitPass || !json.Valid([]byte(stdout)) {
 		t.Errorf("exit code %d, JSON report: %s", exitCode, stdout)
 	}
@@ -136,7 +138,15 @@ func TestReportFiles(t *testing.T) {
 	if !strings.Contains(stderr, conclusion) {
 		t.Errorf("standard error: %s", stderr)
 	}
-	for name, want := range map[string]string{junit: `tests="1" failures="0"`, html: conclusion} {
+
+	// A file that can't be written costs neither the verdict nor the other files.
+	html += ".second"
+	exitCode, stdout, stderr = conform(t, "--only", "server/lifetime", "--markdown", t.TempDir(), "--json", t.TempDir(), "--html", html, server)
+	if exitCode != conformance.ExitInconclusive || !strings.Contains(stdout, conclusion) || !strings.Contains(stderr, "--markdown: ") || !strings.Contains(stderr, "--json: ") {
+		t.Errorf("exit code %d, want 2 with the verdict and both errors: %s%s", exitCode, stdout, stderr)
+	}
+	conform(t, "--junit", junit, server+"/wrong") // a run without a report keeps the old one
+	for name, want := range map[string]string{junit: `tests="1" failures="0"`, html: conclusion, markdown: conclusion, baseline: "pass server/lifetime"} {
 		if text, err := os.ReadFile(name); err != nil || !strings.Contains(string(text), want) {
 			t.Errorf("%s does not contain %q: %v: %s", name, want, err, text)
 		}
@@ -173,6 +183,8 @@ func TestInvalidArguments(t *testing.T) {
 		"wait ready":           {[]string{"--wait-ready", "-1s", server}, "--wait-ready must not be negative: -1s"},
 		"same file":            {[]string{"--json", "a", "--html", "./a", server}, "--json and --html write to the same file ./a"},
 		"both standard output": {[]string{"--json", "-", "--junit", "-", server}, "--json and --junit write to the same file -"},
+		"file as directory":    {[]string{"--json", "main.go/a", server}, "--json: mkdir main.go"},
+		"engine, bad path":     {[]string{"engine", "--catalog", server, "--html", "main.go/a"}, "--html: mkdir main.go"},
 		"unknown flag":         {[]string{"--tokn", "x", server}, "unknown flag: --tokn"},
 		"engine, no catalog":   {[]string{"engine", "--check", "x", "--", "y"}, "--catalog is missing"},
 		"engine, no check":     {[]string{"engine", "--catalog", server, "--", "y"}, "the check command is missing"},

@@ -171,6 +171,10 @@ func (s *Client) connectError(r Request, got Response) error {
 	default:
 		hint = "check --warehouse"
 	}
+	if got.Status == http.StatusBadRequest && !s.Target.HasCredentials() {
+		// Echo's KeyAuth, for one, answers a request without a token with 400.
+		hint += ", or use --token or --credential if the server requires authentication"
+	}
 	err = fmt.Errorf("%w; %s", err, hint)
 	if got.Status >= 500 {
 		return unavailableError{err}
