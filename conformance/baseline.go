@@ -258,7 +258,11 @@ func (b Baseline) remove(name string) {
 // matchesLegacySymptom reports whether known is how an older baseline could have recorded symptom.
 // Pointers without the runner.At prefix name only the list for an incorrect element, and the first
 // field for a missing object.
+// Releases up to 0.11 counted a 5xx for a duplicate as lost data.
 func matchesLegacySymptom(known, symptom string, isMissing bool) bool {
+	if strings.Replace(known, ",lost-data,5", ",wrong-status,5", 1) == symptom {
+		return true
+	}
 	known = runner.At + strings.Replace(known, "snapshots-is-but-the", "/snapshots", 1) + "/"
 	return strings.HasPrefix(symptom+"/", known) || strings.HasPrefix(known, symptom+"/") && isMissing
 }
@@ -287,7 +291,7 @@ func (b Baseline) Apply(r *Report) {
 			known == Pass && result.Status == Inconclusive && !result.counts():
 			r.Unchecked = append(r.Unchecked, result.name())
 		case !r.hasJudged(result), result.Known:
-		case known == "":
+		case known == "" && !b.judge(result).Known:
 			if listsAllCases && result.FailsRun() {
 				r.Results[i].NewCase = true
 				r.Results[i].Finding = strings.TrimSuffix(result.Finding, newCaseNote) + newCaseNote
@@ -309,6 +313,8 @@ var serverErrorSymptom = regexp.MustCompile(`\b5\d\d\b`)
 // judge returns the result with Known and LostFeature set.
 func (b Baseline) judge(result Result) Result {
 	switch known, lost := b[result.name()], b.lostParts(result); {
+	case slices.Contains(result.Symptoms, keys.AlsoSmallerTable) && b.acceptsSmallerTable():
+		result.Known = true // releases up to 0.11 recorded this bug only for the smaller table
 	case known == "", result.LostFeature, !result.hasRun() && slices.Contains(result.Symptoms, runner.Transient):
 	case lost != nil && result.Status == known && (known == Pass || b.covers(result)):
 		result.loseFeature("the baseline run tested " + strings.Join(lost, ", ") + ", but this run could not: ")
@@ -331,6 +337,14 @@ func (b Baseline) judge(result Result) Result {
 		}
 	}
 	return result
+}
+
+// acceptsSmallerTable reports whether the baseline accepts a damaged replay for an ordinary commit
+// or for one over 64 KiB.
+func (b Baseline) acceptsSmallerTable() bool {
+	const forms = "updateTable/forms"
+	symptoms := slices.Concat(b.details(forms)...)
+	return b["updateTable/replay"] == Fail || b[forms] == Fail && (symptoms == nil || slices.Contains(symptoms, "large-body"))
 }
 
 // markLostFeature flags a case that passed in the baseline but is now skipped, or fails at a level

@@ -19,7 +19,7 @@ type Case struct {
 	// Server is true if the case runs once for the whole server.
 	Server bool `json:"server,omitempty"`
 	// SafeRetries is true if the case counts toward the "Safe retries" grade. Other cases count
-	// toward it only if they lose data.
+	// toward it only if they lose data; see Grade.
 	SafeRetries bool `json:"safe_retries,omitempty"`
 	// Operation is the operationId of a RunCatalog case, whose ID is unique only within that
 	// operation.

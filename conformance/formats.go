@@ -85,7 +85,7 @@ func (r *Report) content() *render.Report {
 		content := result.content()
 		content.Definition, content.HasRootCause = r.caseOf(result).description(), r.hasRootCause(result)
 		content.Variants = keys.FailedForms(result.Operation, result.Case, result.Symptoms)
-		r.adjustReproduction(&content)
+		r.adjustReproduction(&content, result.NeedsLoad)
 		c.Results = append(c.Results, content)
 	}
 	return c

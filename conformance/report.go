@@ -167,6 +167,9 @@ type Result struct {
 	// Intermittent is true if a race case did worse than the baseline in only some of its
 	// repetitions.
 	Intermittent bool `json:"intermittent,omitempty"`
+	// NeedsLoad is true if the problem did not recur once the server was idle, so Commands is
+	// unlikely to reproduce it.
+	NeedsLoad bool `json:"needs_load,omitempty"`
 }
 
 // counts reports whether a problem in this case can affect the exit code.
@@ -262,6 +265,7 @@ func (r *Report) importance(result Result) int {
 // Conclusion summarizes the run in a sentence.
 func (r *Report) Conclusion() string {
 	violates := func(result Result) bool { return result.FailsRun() && !result.LostFeature && result.Level != Quality }
+	losses := slices.DeleteFunc(slices.Clone(r.Results), func(result Result) bool { return !result.losesData() })
 	switch code := r.ExitCode(); {
 	case code == ExitFail && !slices.ContainsFunc(r.Results, violates):
 		if slices.ContainsFunc(r.Results, func(result Result) bool { return result.LostFeature }) {
@@ -280,6 +284,9 @@ func (r *Report) Conclusion() string {
 		return fmt.Sprintf("The server has no new problems, but this run could not check %d cases in the baseline.", len(r.Unchecked))
 	case r.Summary().Known > 0:
 		return "The server has no new problems."
+	case r.Suite == "" && len(losses) > 0:
+		names := render.Note{Cases: rest.Map(losses, Result.name)}.CaseNames()
+		return "The run passes, but retries on this server can lose data: see " + names + "."
 	case len(r.Only) > 0:
 		return "The server passes the selected cases."
 	case r.Suite == ClusterSuite:

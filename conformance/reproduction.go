@@ -1,6 +1,7 @@
 package conformance
 
 import (
+	"net/http"
 	"slices"
 	"strings"
 
@@ -14,25 +15,29 @@ var unscriptedCases = []string{"disconnect", "retry-after-restart", "history"}
 
 // adjustReproduction replaces a curl script that can't reproduce its problem with a conform command,
 // and adds a hint to one that may not.
-func (r *Report) adjustReproduction(result *render.Result) {
+func (r *Report) adjustReproduction(result *render.Result, needsLoad bool) {
 	if len(result.Commands) == 0 {
 		return
 	}
 	cause := runner.Cause(result.SavedSignature)
+	mayBeEvicted := cause == runner.ForgottenKey && !strings.HasPrefix(result.Case, "many-")
+	isThrottled := cause == runner.Stored503 && result.ErrorStatus == http.StatusTooManyRequests
+	needsLoad = needsLoad || isThrottled || cause == runner.LostRecords
+	rerun := r.command(result.Name())
+	if needsLoad || mayBeEvicted || slices.Contains(overloadCauses, cause) {
+		rerun = r.command(r.Only...) // the case may pass on its own
+	}
 	var hint string
 	switch {
-	case cause == runner.LostRecords: // each retry has only a chance of failing
+	case needsLoad, slices.Contains(unscriptedCases, result.Case):
 		result.NeedsConform = true
-		result.Commands = []string{r.command(r.Only...)}
-	case slices.Contains(unscriptedCases, result.Case):
-		result.NeedsConform = true
-		result.Commands = []string{r.command(result.Name())}
+		result.Commands = []string{rerun}
 	case slices.Contains(result.Commands, "wait"):
-		hint = "# If the requests don't overlap, run: " + r.command(result.Name())
+		hint = "# If the requests don't overlap, run: " + rerun
 	case cause == runner.ReleasedKey, cause == runner.Stored503:
-		hint = "# If the first attempt succeeds, its 5xx is intermittent. Run: " + r.command(r.Only...)
-	case cause == runner.ForgottenKey && !strings.HasPrefix(result.Case, "many-"):
-		hint = "# If the retry is replayed, other cases' keys evicted this one. Run: " + r.command(r.Only...)
+		hint = "# If the first attempt succeeds, its 5xx is intermittent. Run: " + rerun
+	case mayBeEvicted:
+		hint = "# If the retry is replayed, other cases' keys evicted this one. Run: " + rerun
 	}
 	if hint != "" {
 		result.MayPass = true

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/onceberg/onceberg/conformance/internal/keys"
 	"github.com/onceberg/onceberg/conformance/internal/render"
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 )
@@ -32,7 +33,7 @@ func (r *Report) Summary() Summary {
 }
 
 // Grade is the result for a group of cases, regardless of the baseline. A Quality case counts only
-// toward "Safe retries", and only if its failure loses data.
+// toward "Safe retries", and only if its failure loses data. The key-case case never counts.
 type Grade struct {
 	Name string `json:"name"`
 	// Meaning describes what a Pass says about the server.
@@ -47,10 +48,11 @@ type Grade struct {
 
 const safeRetries = "Safe retries"
 
-func (r Result) losesData() bool { return r.Status == Fail && r.Harm == LostData }
-
-// scanOperations change no data, so their retries are safe without a key.
-var scanOperations = []string{"planTableScan", "cancelPlanning", "fetchScanTasks"}
+// losesData reports whether the result makes retries unsafe, whatever its level. A key-case failure
+// doesn't, because clients repeat their keys unchanged.
+func (r Result) losesData() bool {
+	return r.Status == Fail && r.Harm == LostData && r.Case != "key-case"
+}
 
 // Grades returns the server's two grades: "Safe retries" (does it apply each request once?) and
 // "Full" (does it pass every case that counts?). RunCatalog and RunCluster reports have a single
@@ -69,7 +71,7 @@ func (r *Report) Grades() []Grade {
 	return []Grade{
 		r.grade(safeRetries, "the server applies each request once, even with retries, lost responses and concurrent duplicates",
 			func(result Result) bool {
-				return safe[result.Case] && !slices.Contains(scanOperations, result.Operation)
+				return safe[result.Case] && !keys.IsScan(result.Operation)
 			}),
 		r.grade("Full", "the server handles keys as the specification requires or implies",
 			func(Result) bool { return true }),

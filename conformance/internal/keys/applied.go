@@ -3,13 +3,46 @@ package keys
 import (
 	"errors"
 	"net/http"
+	"time"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 	"github.com/onceberg/onceberg/conformance/internal/runner"
+	"github.com/onceberg/onceberg/internal/wait"
 )
 
 func isServerError(got rest.Response) bool {
 	return got.Err == nil && got.Status >= http.StatusInternalServerError
+}
+
+// retryServerError retries a duplicate that got a 5xx, which a server may return while the first
+// attempt is running. It returns the first other response, or the last 5xx once the timeout that
+// began at since has expired.
+func (r *caseRun) retryServerError(q rest.Request, key string, got rest.Response, since time.Time) rest.Response {
+	options := rest.WithKey(key)
+	history := r.log.update(options, nil)
+	timeout := r.retryTimeout(history)
+	if !history.completed.IsZero() || !r.probeOperation(r.operation.ID).isReplayed {
+		timeout = min(timeout, shortRetryTimeout) // a running attempt doesn't explain the error
+	}
+	if lifetime := r.Client.Config.KeyLifetime(); lifetime > 0 {
+		timeout = min(timeout, lifetime/2) // an expired key would be executed again
+	}
+	for pause := rest.MinPause; isServerError(got); pause *= 2 {
+		got = r.Send(q, options)
+		remaining := timeout - time.Since(since)
+		if !isServerError(got) || remaining <= 0 || wait.For(r.Ctx, min(pause, remaining)) != nil {
+			break
+		}
+	}
+	return got
+}
+
+// duplicateHarm returns the harm of an error for the duplicate of a request that was applied.
+func (r *caseRun) duplicateHarm(got rest.Response) runner.Harm {
+	if isServerError(got) {
+		return runner.WrongStatus // a 5xx doesn't claim that the request failed
+	}
+	return r.rejectionHarm(got)
 }
 
 // retryIfApplied handles a first attempt that changed the catalog but got a 5xx, which is what keys

@@ -18,7 +18,7 @@ const newConnections = 12
 var independentCauses = []runner.Cause{
 	runner.ConflictInProgress, runner.StuckKey, runner.Stored503, runner.KeyRejected, runner.MergedRequests,
 	runner.ReleasedKey, runner.InvalidLifetime, runner.KeyedRead, runner.PartialEffect,
-	runner.ExpiredToken, runner.ErrorFormat,
+	runner.ExpiredToken, runner.ErrorFormat, runner.PartialTransaction,
 }
 
 // assignCause gives a failure its final cause and returns err. A basic bug fails many cases, so it
@@ -28,28 +28,34 @@ func (r *caseRun) assignCause(err error, fallback runner.Cause) error {
 	if result.Status != runner.Fail {
 		return err
 	}
-	observed := result.Cause
-	cause := cmp.Or(observed, fallback)
-	if r.operation == nil || slices.Contains(independentCauses, cause) {
-		return because(err, cause)
+	cause := cmp.Or(result.Cause, fallback)
+	if r.operation != nil && !slices.Contains(independentCauses, cause) {
+		cause = r.suite.RootCause(r.diagnose(result.Cause, fallback))
 	}
-	switch p := r.probeOperation(r.operation.ID); {
-	case p.ignoresKey:
-		cause = runner.SecondEffect
-	case !NeedsRecord(cause):
-	case observed == "":
-		// Blame the case's scenario, unless a plain retry fails too.
-		cause = cmp.Or(r.causeOfPlainRetry(), fallback)
+	return because(err, cause)
+}
+
+// diagnose chooses between the cause that a case observed, which may be "", the case's scenario, and
+// a bug that even a plain retry shows.
+func (r *caseRun) diagnose(observed, scenario runner.Cause) runner.Cause {
+	p := r.probeOperation(r.operation.ID)
+	switch {
+	case p.ignoresKey, r.scanIgnoresKey():
+		return runner.SecondEffect
+	case observed == "" && NeedsRecord(scenario):
+		return cmp.Or(r.causeOfPlainRetry(), scenario)
 	case observed != runner.SecondEffect:
+		return cmp.Or(observed, scenario)
 	case r.caseID == "replay", r.caseID == "undone":
 		// These cases have no scenario to blame. For the ordinary request, they repeat the probe.
 		if p.isReplayed && r.form == nil {
 			r.suite.losesRecords.Store(true)
 		}
-	case r.causeOfPlainRetry() != runner.SecondEffect:
-		cause = fallback
+		return observed
+	case r.causeOfPlainRetry() == observed:
+		return observed
 	}
-	return because(err, r.suite.RootCause(cause))
+	return scenario
 }
 
 // NeedsRecord reports whether a missing record could explain a failure with this cause.

@@ -1,7 +1,10 @@
 package keys
 
 import (
+	"maps"
+
 	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
 // setPropertySteps returns the updates of a commit that sets a property to each value in turn.
@@ -70,6 +73,18 @@ func prepareCommitTransaction(r *caseRun) *preparedRequest {
 			return commit(setPropertySteps("4", "5"), needsSecondColumn), r.newSender(r.newCommit(two, two.commitBody(addSecondColumn)).request)
 		},
 	}
+}
+
+// checkWholeTransaction returns a failure if m is a transaction that succeeded with the response
+// got, but left one of its tables unchanged.
+func (m mutation) checkWholeTransaction(before, after catalogState, got rest.Response) error {
+	for name, fields := range before.objects {
+		if maps.Equal(fields, after.objects[name]) && m.request.Operation().ID == "commitTransaction" {
+			return runner.LostData.Failf("the transaction got %v, but %s did not change. %s", got, name, describeChange(before, after)).
+				At(runner.Must).Because(runner.PartialTransaction).Wantf("a change to every table")
+		}
+	}
+	return nil
 }
 
 func prepareReplaceView(r *caseRun) *preparedRequest {

@@ -19,7 +19,10 @@ type form struct {
 }
 
 // largeForm has a body of more than 64 KiB, which a gateway may forward without its key.
-const largeForm = "large-body"
+const (
+	largeForm           = "large-body"
+	largeFormProperties = 256
+)
 
 // textForm sets a property to nonASCIIText. No other request contains such text, so a server that
 // rejects it can still run every other check.
@@ -321,7 +324,7 @@ func prepareMove(k rest.Kind) func(*caseRun) *preparedRequest {
 
 // largeProperties returns the properties of largeForm.
 func largeProperties() map[string]string {
-	properties := rest.Padding(0, 256)
+	properties := rest.Padding(0, largeFormProperties)
 	properties["conform.step"] = "large"
 	return properties
 }

@@ -1,6 +1,8 @@
 package keys
 
 import (
+	"encoding/json"
+	"errors"
 	"fmt"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
@@ -12,30 +14,34 @@ const (
 	// Each commit adds 54 kB, so that limits on the size of a request play no part.
 	propertiesPerCommit = 200
 	largeTableCommits   = 20
-	// largeFormCommits make a table as large as the response to largeForm.
-	largeFormCommits = 2
 )
+
+// AlsoSmallerTable is the symptom of a damaged large replay that the "forms" case finds too.
+const AlsoSmallerTable = "also-smaller-table"
 
 // testLargeTable retries a commit whose response is too large for many stores.
 func testLargeTable(r *caseRun) error {
-	err := r.checkRetryAfterGrowth(largeTableCommits, largeTableSize)
-	if r.failsToo(err, func(r *caseRun) error { return r.checkRetryAfterGrowth(largeFormCommits, 0) }) {
-		return runner.Repeatsf("the retry also fails for a much smaller table; see the replay, undone and forms cases")
+	err := r.checkRetryAfterGrowth(largeTableCommits, propertiesPerCommit, largeTableSize)
+	if !r.failsToo(err, func(r *caseRun) error { return r.checkRetryAfterGrowth(2, largeFormProperties/2, 0) }) {
+		return err
 	}
-	return err
+	if failure, isOutcome := errors.AsType[*runner.Outcome](err); isOutcome && runner.NewResult("", err).Cause == runner.ReplayDiffers {
+		return failure.With(AlsoSmallerTable)
+	}
+	return runner.Repeatsf("the retry also fails for a much smaller table; see the replay, undone and forms cases")
 }
 
 // checkRetryAfterGrowth grows a table to at least minSize bytes, commits with a key, undoes the
-// commit and retries it. A server that can't replay the response may return a 5xx or a shorter
-// one, because neither harms the table.
-func (r *caseRun) checkRetryAfterGrowth(commits, minSize int) error {
+// commit and retries it. A server that can't replay the response may return a 5xx or shorter JSON,
+// because neither harms the table.
+func (r *caseRun) checkRetryAfterGrowth(commits, propertyCount, minSize int) error {
 	p, err := r.prepare()
 	if err != nil {
 		return err
 	}
 	var grown rest.Response
 	for batch := 1; batch <= commits; batch++ {
-		properties := rest.Padding(batch, propertiesPerCommit)
+		properties := rest.Padding(batch, propertyCount)
 		properties["conform.step"] = "0"
 		grown = r.SendOrSetError(p.subject.setRequest(properties))
 	}
@@ -61,6 +67,9 @@ func (r *caseRun) checkRetryAfterGrowth(commits, minSize int) error {
 	case got.Status >= 500:
 		r.Decide() // a lasting 503 is as safe as any other 5xx
 		return runner.Passf("%s was not executed again, but got %d", label, got.Status)
+	case got.Status/100 == 2 && !json.Valid(got.Body): // the body may also end before its Content-Length
+		err = runner.WrongDetail.Failf("%s got %d with %s", label, got.Status, rest.DescribeBody(got.Body)).
+			Because(runner.ReplayDiffers).About(got).Wantf("valid JSON or a 5xx")
 	default:
 		return got.Err
 	}

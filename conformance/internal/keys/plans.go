@@ -7,6 +7,37 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
+// IsScan reports whether an operation belongs to scan planning. These operations change no data, so
+// their retries are safe without a key.
+func IsScan(operationID string) bool {
+	return operationID == "planTableScan" || operationID == "cancelPlanning" || operationID == "fetchScanTasks"
+}
+
+// scanIgnoresKey reports whether the operation is a scan for which a key makes no difference. The
+// probe can miss that, because a second execution may return the same response. Only the first call
+// for each operation sends requests.
+func (r *caseRun) scanIgnoresKey() bool {
+	if !IsScan(r.operation.ID) {
+		return false
+	}
+	shared := r.suite.probes[r.operation.ID]
+	shared.checkScan.Do(func() {
+		// A server that looks at the key needs three unrelated bugs to fail all of these.
+		testReuse := after((*caseRun).prepareAndSend, testOtherResource)
+		testRejection := cell{rejection, undone}.test
+		if r.operation.ID == "cancelPlanning" { // the suite can provoke no other rejection
+			testRejection = after((*caseRun).prepare, testMalformedKeys)
+		}
+		for _, check := range []func(*caseRun) error{cell{change, dropped}.test, testReuse, testRejection} {
+			if r.runControl(check).Status != runner.Fail {
+				return
+			}
+		}
+		shared.scanIgnoresKey = r.causeOfPlainRetry() == ""
+	})
+	return shared.scanIgnoresKey
+}
+
 func planScanRequest(table object, body map[string]any) rest.Request {
 	return rest.Post(table.path()+"/plan", body)
 }

@@ -43,6 +43,9 @@ type sharedProbe struct {
 
 	checkPlainRetry sync.Once
 	plainRetryCause runner.Cause
+
+	checkScan      sync.Once
+	scanIgnoresKey bool
 }
 
 // probeOperation returns an operation's probe. It probes again only if the previous probe hit a

@@ -1,6 +1,7 @@
 package keys
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -94,7 +95,7 @@ func (r *caseRun) sendFirstAttempt(p *preparedRequest) (*firstAttempt, error) {
 	if p.state != nil && f.after.equal(before) {
 		return nil, fmt.Errorf("the first attempt got %v, but did not change the catalog", f.response)
 	}
-	return f, r.Err
+	return f, cmp.Or(r.Err, p.checkWholeTransaction(before, f.after, f.response))
 }
 
 // rejectionHarm returns the harm of a 4xx for a request that was applied. For a commit, the client
@@ -218,7 +219,9 @@ func (f *firstAttempt) causeOfDifference(retry rest.Response) runner.Cause {
 			return runner.SecondEffect
 		}
 	}
-	if first.OK() && retry.OK() || retry.Err == nil && first.Status == retry.Status && retry.ErrorType() == "" {
+	message := first.Field("error", "message")
+	repeatsError := message != "" && retry.Field("error", "message") == message
+	if repeatsError || first.OK() && retry.OK() || retry.Err == nil && first.Status == retry.Status && retry.ErrorType() == "" {
 		return runner.ReplayDiffers
 	}
 	return ""
@@ -361,13 +364,14 @@ func testRetryAfterDisconnect(r *caseRun, p *preparedRequest) error {
 		return err
 	}
 	got := r.Send(p.request, rest.WithKey(key))
+	got = r.retryServerError(p.request, key, got, time.Now())
 	after := p.readState()
 	if !got.OK() {
 		if after.equal(before) && (got.Status >= 500 || !r.Send(p.request, compareWithoutKey).OK()) {
 			return r.explainKeyFailure(p.request, got)
 		}
 		if again := r.Send(p.request, rest.WithKey(key)); again.OK() {
-			return r.rejectionHarm(got).Failf("the first attempt succeeded, but the retry after a disconnect got %v%s", got, r.explainConflict(got)).At(runner.Should).
+			return r.duplicateHarm(got).Failf("the first attempt succeeded, but the retry after a disconnect got %v%s", got, r.explainConflict(got)).At(runner.Should).
 				Wantf("a success")
 		}
 		return runner.Failf("the retry after a disconnect got %v. %s", got, describeChange(before, after)).Wantf("a success")
@@ -376,6 +380,9 @@ func testRetryAfterDisconnect(r *caseRun, p *preparedRequest) error {
 		return runner.Failf("the retry after a disconnect got %v, but the request was never applied", got)
 	}
 	if err := checkOneEffect(before, after, "the request and its retry"); err != nil {
+		return err
+	}
+	if err := p.checkWholeTransaction(before, after, got); err != nil {
 		return err
 	}
 	return r.checkRetry(&firstAttempt{preparedRequest: p, key: key, started: started, response: got, after: after}, "the second retry")
@@ -429,9 +436,16 @@ func testConcurrent(r *caseRun, p *preparedRequest) error {
 		}
 		responses[i] = f.response
 	}
+	answered := time.Now()
+	for i, got := range responses {
+		responses[i] = r.retryServerError(p.request, key, got, answered)
+	}
 	after := p.readState()
 	label := fmt.Sprintf("%d concurrent requests with the same key", len(responses))
-	failed := slices.IndexFunc(responses, func(r rest.Response) bool { return !r.OK() })
+	failed := slices.IndexFunc(responses, rest.Response.Refused) // a 4xx does the most harm
+	if failed < 0 {
+		failed = slices.IndexFunc(responses, func(r rest.Response) bool { return !r.OK() })
+	}
 	if err := checkOneEffect(before, after, label); err != nil {
 		return err
 	}
@@ -439,7 +453,7 @@ func testConcurrent(r *caseRun, p *preparedRequest) error {
 	case failed >= 0 && after.equal(before) && !slices.ContainsFunc(responses, rest.Response.OK):
 		return r.explainKeyFailure(p.request, responses[0])
 	case failed >= 0 && !after.equal(before):
-		return r.rejectionHarm(responses[failed]).Failf("%s were applied once, but some got %v%s", label, responses[failed], r.explainConflict(responses[failed])).At(runner.Should).
+		return r.duplicateHarm(responses[failed]).Failf("%s were applied once, but some got %v%s", label, responses[failed], r.explainConflict(responses[failed])).At(runner.Should).
 			Wantf("a success")
 	case failed >= 0:
 		return runner.Failf("%s got %s. %s", label, formatResponses(responses), describeChange(before, after)).About(responses[failed]).Wantf("a success")
@@ -447,6 +461,9 @@ func testConcurrent(r *caseRun, p *preparedRequest) error {
 		return runner.Failf("%s got %s, but none was applied", label, formatResponses(responses)).About(responses[0])
 	}
 	original := responses[0]
+	if err := p.checkWholeTransaction(before, after, original); err != nil {
+		return err
+	}
 	for _, other := range responses[1:] {
 		switch d := rest.Difference(original, other); {
 		case d == "", r.isReloadOf(p.mutation, original, other):

@@ -88,7 +88,8 @@ func (s *Suite) newCase(operation string, d *definition) runner.Case {
 // IgnoresKey reports whether the server re-executes retries of the operation. Call it after the
 // run.
 func (s *Suite) IgnoresKey(operation string) bool {
-	return s.probes[operation].last.ignoresKey && s.RootCause(runner.SecondEffect) == runner.SecondEffect
+	p := s.probes[operation]
+	return (p.last.ignoresKey || p.scanIgnoresKey) && s.RootCause(runner.SecondEffect) == runner.SecondEffect
 }
 
 // Problem explains why the operation fails even without a key, or returns "" if it works. Call it

@@ -176,7 +176,7 @@ func Difference(first, second Response) string {
 	}
 	a, b := deleteSecrets(DecodeJSON(first.Body)), deleteSecrets(DecodeJSON(second.Body))
 	if (a == nil) != (b == nil) {
-		return fmt.Sprintf("first %s, then %s", describeBody(first.Body), describeBody(second.Body))
+		return fmt.Sprintf("first %s, then %s", DescribeBody(first.Body), DescribeBody(second.Body))
 	}
 	if a == nil && b == nil && !bytes.Equal(first.Body, second.Body) {
 		return fmt.Sprintf("first body %q, then %q", Excerpt(first.Body), Excerpt(second.Body))
@@ -184,8 +184,8 @@ func Difference(first, second Response) string {
 	return JSONDifference("body", a, b)
 }
 
-// describeBody states the size of a body and whether it can be parsed.
-func describeBody(body []byte) string {
+// DescribeBody states the size of a body and whether it can be parsed.
+func DescribeBody(body []byte) string {
 	switch {
 	case len(body) == 0:
 		return "an empty body"

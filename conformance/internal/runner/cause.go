@@ -37,6 +37,8 @@ const (
 	InvalidLifetime    Cause = "invalid-lifetime"
 	ErrorFormat        Cause = "error-format"
 	PartialEffect      Cause = "partial-effect"
+	PartialTransaction Cause = "partial-transaction"
+	IgnoredScanKey     Cause = "ignored-scan-key"
 )
 
 // Explanation describes a Cause to the maintainer of a server.
@@ -113,10 +115,10 @@ var explanations = map[Cause]Explanation{
 		Source:   keyParameter,
 	},
 	Stored503: {
-		Title:    "A temporary error, such as 500 or 503, is stored as the outcome of a key",
+		Title:    "A temporary error, such as 429 or 503, is stored as the outcome of a key",
 		Why:      "A brief outage becomes permanent for that request, because no retry can succeed.",
 		Advice:   "Release the key after a 429 or 5xx that changed nothing, so that the retry runs.",
-		Sentence: "A 5xx is not a final outcome, and is neither stored nor replayed",
+		Sentence: "A temporary error is not a final outcome, and is neither stored nor replayed",
 		Source:   keyParameter,
 	},
 	SecondEffect: {
@@ -238,5 +240,17 @@ var explanations = map[Cause]Explanation{
 		Title:  "A rejected request changes the catalog",
 		Why:    "Clients assume that a 4xx left everything as it was.",
 		Advice: "Validate first, and apply each request in one transaction.",
+	},
+	PartialTransaction: {
+		Title:    "A transaction succeeds but changes only some of its tables",
+		Why:      "The changes to the other tables are lost, although the client was told they were committed.",
+		Advice:   "Commit all of the tables or none. If this happens only with a key, look it up once per request, not once per table.",
+		Sentence: "A transaction commits the changes to all of its tables atomically",
+		Source:   "rest-catalog-open-api.yaml, operation commitTransaction",
+	},
+	IgnoredScanKey: {
+		Title:  "Scan planning ignores the key",
+		Why:    "A retry is executed again and can get a different result, although no table changes.",
+		Advice: "Handle Idempotency-Key on the scan planning routes, and check that gateways forward it.",
 	},
 }

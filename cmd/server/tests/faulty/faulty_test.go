@@ -182,6 +182,7 @@ func TestFaults(t *testing.T) {
 				t.Errorf("the run failed: %v", failed)
 			}
 			expectShortReport(t, report, 1)
+			expectConsistentVerdict(t, fault, report)
 			expectHeadingAndScripts(t, fault, report)
 			expectOldBaselinePasses(t, report, slices.Concat(fault.MayFail, fault.NewlyFails)...)
 			expectNoHiddenFinding(t, report)

@@ -21,6 +21,8 @@ import (
 // retryCases are the cases that compare a replay with the first response in different ways.
 var retryCases = []string{"replay", "undone", "concurrent", "disconnect", "refusal", "recreated", "key-case"}
 
+var stateUnknown = errorResponse(http.StatusInternalServerError, "CommitStateUnknownException", "The request is still running")
+
 // reuseCases send keys that a strict server rejects.
 var reuseCases = []string{"replay", "other-operation", "other-resource", "other-body", "malformed-key"}
 
@@ -58,6 +60,8 @@ func TestConformingServerVariants(t *testing.T) {
 		"returns 503 before the change":  {changeGuard(func(g *guard) { g.catalog = unavailableOnce(g.catalog) }), commits},
 		"makes a duplicate wait":         {changeGuard((*guard).delayTested), []string{"updateTable/concurrent", "updateTable/disconnect"}},
 		"returns 503 to a duplicate":     {respondWhileRunning(retryLater()), []string{"updateTable/concurrent", "updateTable/disconnect"}},
+		"returns 500 to a duplicate":     {respondWhileRunning(stateUnknown), casesOf([]string{"concurrent", "disconnect"}, "createTable", "updateTable")},
+		"shortens a large replay":        {changeReplayedBody(func([]byte) []byte { return []byte("{}") }), []string{"updateTable/large-table"}},
 		"rejects keys that look expired": {addMiddleware(rejectOldKeys), []string{"server/clock-behind"}},
 		"recomputes the replay of updateProperties": {changeReplayedBody(func(body []byte) []byte {
 			lists := decode(string(body))

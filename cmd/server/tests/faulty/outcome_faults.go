@@ -51,6 +51,46 @@ var outcomeFaults = []Fault{
 		install:    recordUpTo(64 << 10),
 	},
 	{
+		Name: "does not record responses over 100 kB", Fails: []string{"large-table"}, Heading: "large table",
+		Operations: []string{"updateTable/large-table"}, install: recordUpTo(100_000),
+	},
+	{
+		Name: "stores only 256 KiB of a response", Fails: []string{"large-table"}, Heading: "replay differs",
+		Operations: []string{"updateTable/large-table", "updateTable/replay"}, Finding: "bytes of invalid JSON",
+		install: changeReplayedBody(func(body []byte) []byte { return body[:min(len(body), 256<<10)] }),
+	},
+	{
+		Name: "applies a keyed transaction only to its first table", Fails: []string{"replay", "concurrent", "disconnect", "refusal"},
+		Heading:    "only some of its tables",
+		Operations: []string{"commitTransaction/replay", "commitTransaction/concurrent", "commitTransaction/disconnect", "commitTransaction/refusal"},
+		install: changeGuard(func(g *guard) {
+			execute := g.execute
+			g.execute = func(catalog http.Handler, r *http.Request) *response {
+				return execute(changeBody(catalog, "/transactions/commit", func(body map[string]any) *response {
+					body["table-changes"] = list(body["table-changes"])[:1]
+					return nil
+				}), r)
+			}
+		}),
+	},
+	{
+		Name: "ignores the keys of scans", Fails: []string{"refusal", "dropped"}, Heading: "Scan planning ignores",
+		Operations: []string{"*lan*/refusal", "*lan*/dropped", "dropTable/refusal"},
+		install: changeGuard(func(g *guard) {
+			g.acceptsKey = func(r *http.Request) bool { return isMutation(r) && !strings.Contains(r.URL.Path+"/", "/plan/") }
+		}),
+	},
+	{
+		Name: "replays each 4xx as a 400", Fails: []string{"refusal"}, Heading: "replay differs",
+		Operations: []string{"createTable/refusal", "planTableScan/refusal"},
+		install:    changeReplay(func(a *response) { a.status = min(a.status, http.StatusBadRequest) }),
+	},
+	{
+		Name: "replays a 4xx with another type", Fails: []string{"refusal"}, Heading: "replay differs",
+		Operations: []string{"dropTable/refusal"},
+		install:    changeReplayedBody(func(body []byte) []byte { return bytes.ReplaceAll(body, []byte("NoSuchTable"), []byte("REST")) }),
+	},
+	{
 		Name: "loses the record of every other key", Fails: []string{"undone"}, MayFail: []string{"replay", "key-case", "refusal"},
 		Heading:    "Some retries",
 		Operations: []string{"*Table/replay", "*Table/undone", "*Table/key-case", "*Table/refusal"},

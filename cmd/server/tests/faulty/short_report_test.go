@@ -101,6 +101,22 @@ func expectShortReport(t *testing.T, report *conformance.Report, problems int) s
 	return text
 }
 
+// expectConsistentVerdict checks that a passing run is unsafe only if its closing sentence says why.
+func expectConsistentVerdict(t *testing.T, fault Fault, report *conformance.Report) {
+	t.Helper()
+	isUnsafe := report.Grades()[0].Status == conformance.Fail
+	if isUnsafe && slices.Equal(fault.Fails, []string{"key-case"}) || !isUnsafe && slices.Contains(fault.Fails, "expired-token") {
+		t.Errorf("wrong grade: %v", report.Grades()[0])
+	}
+	whole := *report
+	whole.Only = nil
+	for _, r := range []*conformance.Report{report, &whole} {
+		if text := r.Conclusion(); r.ExitCode() == conformance.ExitPass && strings.Contains(text, "can lose data: see ") != isUnsafe {
+			t.Errorf("%q contradicts %q", text, r.Grades()[0])
+		}
+	}
+}
+
 var (
 	firstProblem  = regexp.MustCompile(`(?m)^((?:\S.*\n)+)  FAIL \(`)
 	printedScript = regexp.MustCompile(`(?m)^  To reproduce (\S+):\n((?:    .*\n)+)`)
@@ -189,6 +205,27 @@ func TestOneLostRecordIsNotBlamedOnItsCase(t *testing.T) {
 	text := expectShortReport(t, runSuite(t, &Fault{install: losesOne}, "dropTable/refusal"), 1)
 	if !strings.Contains(text, "Some retries are not replayed") || strings.Contains(text, "curl") {
 		t.Errorf("want a heading for an intermittent failure, and no curl script:\n%s", text)
+	}
+}
+
+// An error that only a busy server returns is reproduced by the whole run, not by one of its cases.
+func TestStoredErrorUnderLoadHasNoScript(t *testing.T) {
+	t.Parallel()
+	for _, status := range []int{http.StatusTooManyRequests, http.StatusServiceUnavailable} {
+		var isIdle atomic.Bool
+		storesOne := &Fault{retryTimeout: shortRetryTimeout, install: changeGuard(func(g *guard) {
+			g.isFinal = func(*http.Request, *response) bool { return true }
+			g.execute = func(catalog http.Handler, r *http.Request) *response {
+				if strings.HasSuffix(r.URL.Path, "/missing") && !isIdle.Swap(true) {
+					return errorResponse(status, "SlowDownException", "Too many requests")
+				}
+				return serve(catalog, r)
+			}
+		})}
+		text := expectShortReport(t, runSuite(t, storesOne, "dropTable/refusal"), 1)
+		if !strings.Contains(text, "temporary error") || !strings.Contains(text, "\n    conform 'http") || strings.Contains(text, "curl") {
+			t.Errorf("want a stored %d, and only a command for the whole run:\n%s", status, text)
+		}
 	}
 }
 

@@ -118,6 +118,25 @@ func TestBaselineDoesNotHideRegressions(t *testing.T) {
 	}
 }
 
+// These lines from release 0.11 accept the same bugs, which are now reported differently.
+func TestBaselineAcceptsReclassifiedFailures(t *testing.T) {
+	t.Parallel()
+	for id, test := range map[string]struct {
+		replay   func(*response)
+		baseline string
+	}{
+		"concurrent": {func(a *response) { *a = *stateUnknown }, "fail updateTable/concurrent should lost-data failure:should,lost-data,500"},
+		"large-table": {func(a *response) { a.body = a.body[:min(len(a.body), 65535)] }, // with the original Content-Length
+			"pass updateTable/large-table\nfail updateTable/forms must wrong-detail large-body"},
+	} {
+		report := runSuite(t, &Fault{install: changeReplay(test.replay), retryTimeout: shortRetryTimeout}, "updateTable/"+id)
+		if r := report.Results[0]; r.Status != conformance.Fail || r.Harm == conformance.LostData {
+			t.Errorf("%s is %s with harm %q, want a failure that loses no data: %s", id, r.Status, r.Harm, r.Finding)
+		}
+		expectBaselinePasses(t, report, test.baseline)
+	}
+}
+
 // A request that the server turns away makes a case neither pass nor fail.
 func TestNoVerdictWithoutFinalResponse(t *testing.T) {
 	t.Parallel()
