@@ -20,38 +20,34 @@ func (m tagMapper) inheritValues(union, variant *document.Node) {
 	property := discriminator.Get("propertyName").Str()
 	at, _ := variant.Ref()
 	mapping := cmp.Or(discriminator.Get("mapping"), document.NewObject())
-	var inferred []string // from the variant's enum while loading, which copies the variant's $ref
-	for value, target := range mapping.Members() {
-		if document.SchemaName(target.Str()) != at.Last() {
-			continue
-		}
-		if origin.Of(target) != origin.Of(variant.Get("$ref")) {
-			return
-		}
-		inferred = append(inferred, value)
+	inferred := inferredEntries(mapping, variant)
+	if len(inferred) == 0 && slices.ContainsFunc(mapping.Fields, literalVariant{at: at}.isTargetOf) {
+		return
 	}
 
-	schemas := m.withParents(m.original.Lookup(at), m.originals[origin.Of(union)])
-	values, others := m.parentValues(union, variant, schemas)
+	schema := m.original.Lookup(at)
+	schemas := m.withParents(schema, m.originals[origin.Of(union)])
+	parents := m.withParents(slices.Concat(schemas, variants(schema))...)
+	values, others := m.parentValues(union, variant, parents)
 	values = slices.DeleteFunc(values, func(value string) bool {
-		isTaken := mapping.Has(value) && !slices.Contains(inferred, value)
-		return isTaken || value == at.Last() || !m.allowsValue(schemas, property, value)
+		return isTaken(union, value) || value == at.Last() || !m.allowsValue(schemas, property, value)
 	})
 	// An enum identifies the variant unless it also lists the values of other subtypes.
-	isOther := func(value string) bool { return slices.Contains(others, value) }
+	isOther := func(entry document.Field) bool { return slices.Contains(others, entry.Name) }
 	hasOwnEnum := len(inferred) > 0 && !slices.ContainsFunc(inferred, isOther)
 	if len(values) == 0 || hasOwnEnum {
 		return
 	}
 
 	isLiteral := union.Has(extension.Literals)
-	if !isLiteral && m.allowsValue(schemas, property, at.Last()) {
+	if !isLiteral && m.allowsValue(parents, property, at.Last()) {
 		m.ignoredMappings[origin.Of(discriminator)] = fmt.Sprintf("the discriminator %s doesn't repeat the parent schema's mapping, "+
 			"so handlers expect schema names such as %q and reject %q; add the values that clients send to this discriminator's mapping",
 			property, at.Last(), values[0])
 		return
 	}
-	mapping.Delete(inferred...)
+	// The inferred values stay valid, but come last, because FromX writes the first value.
+	mapping.Fields = slices.DeleteFunc(mapping.Fields, func(entry document.Field) bool { return slices.Contains(inferred, entry) })
 	for _, value := range values {
 		if literal, ok := tags.Literal(value); ok && isLiteral {
 			value = literal
@@ -59,13 +55,39 @@ func (m tagMapper) inheritValues(union, variant *document.Node) {
 		}
 		mapping.Set(value, document.NewString(at.Ref()))
 	}
+	for _, entry := range inferred {
+		if !mapping.Has(entry.Name) {
+			mapping.Set(entry.Name, entry.Value)
+		}
+	}
 	discriminator.Set("mapping", mapping)
+}
+
+// inferredEntries returns the entries that were derived from a variant's enum while loading, which
+// copies the variant's $ref.
+func inferredEntries(mapping, variant *document.Node) []document.Field {
+	return slices.DeleteFunc(slices.Clone(mapping.Fields), func(entry document.Field) bool {
+		return !variant.Has("$ref") || entry.Value.Line == 0 || origin.Of(entry.Value) != origin.Of(variant.Get("$ref"))
+	})
+}
+
+// isTaken reports whether a union maps value, other than as one of several in a variant's enum.
+func isTaken(union *document.Node, value string) bool {
+	mapping := union.At("discriminator", "mapping")
+	if !mapping.Has(value) {
+		return false
+	}
+	return !slices.ContainsFunc(variants(union), func(variant *document.Node) bool {
+		inferred := inferredEntries(mapping, variant)
+		return len(inferred) > 1 && slices.ContainsFunc(inferred, func(entry document.Field) bool { return entry.Name == value })
+	})
 }
 
 // parentValues splits the values in the mappings of parents into those that select a variant of
 // union and the rest. A variant also stands for its own subtypes, unless the union lists them.
+// Failing that, it stands for the subtypes that it alone extends or has as variants.
 func (m tagMapper) parentValues(union, variant *document.Node, parents []*document.Node) (values, others []string) {
-	var ofSubtypes []string
+	var ofSubtypes, ofParts []string
 	own := union.Get("discriminator")
 	schema := m.original.Resolve(variant)
 	for _, parent := range parents {
@@ -77,25 +99,39 @@ func (m tagMapper) parentValues(union, variant *document.Node, parents []*docume
 			target := m.original.Resolve(m.original.Lookup(document.SchemaPointer(document.SchemaName(name.Str()))))
 			isTarget := func(n *document.Node) bool { return m.original.Resolve(n) == target }
 			isUnlistedSubtype := slices.Contains(m.withParents(target), schema) && !slices.ContainsFunc(variants(union), isTarget)
+			users := slices.DeleteFunc(variants(union), func(n *document.Node) bool {
+				return !slices.Contains(m.withParents(append(variants(m.original.Resolve(n)), n)...), target)
+			})
 			switch {
 			case target == schema:
 				values = append(values, value)
 			case isUnlistedSubtype && value != document.SchemaName(name.Str()): // not just a default
 				ofSubtypes = append(ofSubtypes, value)
+			case target != parent && slices.Equal(users, []*document.Node{variant}) && value != document.SchemaName(name.Str()):
+				ofParts = append(ofParts, value)
+				others = append(others, value)
 			default:
 				others = append(others, value)
 			}
 		}
 	}
-	return append(values, ofSubtypes...), others // FromX writes the first value
+	if values = append(values, ofSubtypes...); len(values) == 0 {
+		return ofParts, others
+	}
+	return values, others
 }
 
 // allowsValue reports whether value is in every const and enum that schemas declare for property.
 func (m tagMapper) allowsValue(schemas []*document.Node, property, value string) bool {
 	isValue := func(n *document.Node) bool { return n.Text == value }
+	excludes := func(n *document.Node) bool {
+		listed := spelling.ListedValues(n)
+		return len(listed) > 0 && !slices.ContainsFunc(listed, isValue)
+	}
+	allows := func(n *document.Node) bool { return !slices.ContainsFunc(m.withParents(n), excludes) }
 	for _, schema := range schemas {
 		for _, part := range m.withParents(schema.At("properties", property)) {
-			if listed := spelling.ListedValues(part); len(listed) > 0 && !slices.ContainsFunc(listed, isValue) {
+			if choices := variants(part); excludes(part) || len(choices) > 0 && !slices.ContainsFunc(choices, allows) {
 				return false
 			}
 		}
