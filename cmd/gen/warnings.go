@@ -116,7 +116,7 @@ func warnAboutOtherHeader(w io.Writer, p *plan.Plan, c generator.Settings) bool 
 	}
 	fix := "set " + strings.Join(settings, " or ") + c.Source.InFile("header")
 	if p.CountMutationsWithKey() > 0 { // changing the header would take the key from the other operations
-		fix = fmt.Sprintf("for %s, rename the header in the spec and in your clients, or opt out under %s",
+		fix = fmt.Sprintf("for %s, rename the header in the spec and in your clients, or accept that by listing it only under %s",
 			strings.Join(ids, ", "), c.Source.Where("except"))
 	}
 	warnf(w, "the spec declares %s rather than %s, so a retry with that header runs again; %s",

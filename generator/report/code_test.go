@@ -48,6 +48,7 @@ func TestCompareWithCode(t *testing.T) {
 			"added    method LoanFeeVisitor.VisitLoanFeeBoolean func(LoanFeeBoolean) error\n\nOther"},
 		{2, "shelf:", "rack:", "added    type LoanRack struct\n         with AdditionalProperties, DueAt, DueAt2,"},
 		{2, "name: Idempotency-Key", "name: Desk", "idempotent\n\nIdempotency-Key:\nlend loses the key"},
+		{2, "Idempotency-Key", "PayPal-Request-Id", "lend loses the key: a retry with PayPal-Request-Id runs it again\n"},
 		{2, "Idempotency-Key", "Idempotence-Key", "lend loses the key: a retry with Idempotence-Key runs it again\n"},
 		{2, "in: header", "in: header, required: true", "lend: the key becomes required\n"},
 		{2, "name: Idempotency-Key", "name: idempotency-key", "0 differences"},

@@ -12,7 +12,7 @@ var directive = regexp.MustCompile(`^([/\s]*)(Deprecated:|` + marker + `|nolint\
 
 // marker matches +build and the markers of Kubernetes' generators, but not a value such as the sort
 // order +name. Markers have a namespace or an argument, apart from those listed.
-const marker = `\+(?:[a-z][\w.-]*[:=]\S|(?:build|kubebuilder|genclient|optional|required|nullable|enum|union\w*)\b)\S*`
+const marker = `\+(?:[a-z][\w.-]*[:=]\S|(?:build|kubebuilder|genclient|optional|required|nullable|enum|union|unionDiscriminator|checklocks\w*)\b)\S*`
 
 // escape makes a directive at the start of a line ordinary text.
 func escape(line string) string {

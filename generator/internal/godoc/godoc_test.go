@@ -61,6 +61,7 @@ var cases = map[string]struct{ text, want string }{
 	"plus in definitions":       {"+name: up\n+builder: up.", "// +name: up\n// +builder: up.\n"},
 	"markers":                   {"+optional\n+k8s:open\n+listType=map", "// \"+optional\"\n// \"+k8s:open\"\n// \"+listType=map\"\n"},
 	"long definitions":          {half + "\nOPEN - " + half + "\nON HOLD – no.", "// " + half + "\n// OPEN - " + half + "\n// ON HOLD – no.\n"},
+	"other definitions":         {"**A:** " + half + "\non hold - " + half + "\nOFF—no.", "// **A:** " + half + "\n// on hold - " + half + "\n// OFF—no.\n"},
 	"wrapped definition":        {"`a`: b\n" + half + "\n`c`: d.", "// `a`: b " + half + "\n// `c`: d.\n"},
 	"definitions in a list":     {"- state\n  0=off\n  1=on", "//   - state\n//     0=off\n//     1=on\n"},
 	"colon in wrapped prose":    {half + "\nURL: a link.", "// " + half + " URL: a link.\n"},

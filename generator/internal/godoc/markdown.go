@@ -273,7 +273,8 @@ func (r *reader) atDefinition(inSeries bool) bool {
 
 // definition matches a line that explains a value, as in "paused: waits for a signal",
 // "ON HOLD - waits" or "0=off".
-var definition = regexp.MustCompile(`^(\S+|[^\p{Ll}*+-]\S*( \S+){1,2})(:| +[-–—=:][->]?) |^\w+=\S`)
+var definition = regexp.MustCompile(`^(\S+( \(\w+\))?|[^\p{Ll}*+-]\S*( \S+){1,3})(:\**| +[-–—=:][->]?) ` +
+	`|^\w+ \w+ [-–—] |^\w+=\S|^[A-Z][A-Z\d_]+(- |[–—:\t]|  )`)
 
 // unfinished matches text that ends in a word or a code span, rather than in punctuation, a URL, a
 // regular expression or an unquoted identifier.
