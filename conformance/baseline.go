@@ -313,8 +313,8 @@ var serverErrorSymptom = regexp.MustCompile(`\b5\d\d\b`)
 // judge returns the result with Known and LostFeature set.
 func (b Baseline) judge(result Result) Result {
 	switch known, lost := b[result.name()], b.lostParts(result); {
-	case slices.Contains(result.Symptoms, keys.AlsoSmallerTable) && b.acceptsSmallerTable():
-		result.Known = true // releases up to 0.11 recorded this bug only for the smaller table
+	case result.FailsRun() && b.listsReplayElsewhere(result):
+		result.Known = true
 	case known == "", result.LostFeature, !result.hasRun() && slices.Contains(result.Symptoms, runner.Transient):
 	case lost != nil && result.Status == known && (known == Pass || b.covers(result)):
 		result.loseFeature("the baseline run tested " + strings.Join(lost, ", ") + ", but this run could not: ")
@@ -339,12 +339,21 @@ func (b Baseline) judge(result Result) Result {
 	return result
 }
 
-// acceptsSmallerTable reports whether the baseline accepts a damaged replay for an ordinary commit
-// or for one over 64 KiB.
-func (b Baseline) acceptsSmallerTable() bool {
-	const forms = "updateTable/forms"
-	symptoms := slices.Concat(b.details(forms)...)
-	return b["updateTable/replay"] == Fail || b[forms] == Fail && (symptoms == nil || slices.Contains(symptoms, "large-body"))
+// listsReplayElsewhere reports whether r is a damaged replay that the baseline accepts under another
+// case. Releases up to 0.11 didn't check a large table's replay, or the one after a duplicate's 5xx.
+func (b Baseline) listsReplayElsewhere(r Result) bool {
+	symptomsOf := func(caseID string) []string { return slices.Concat(b.details(r.Operation + "/" + caseID)...) }
+	failsReplay := b[r.Operation+"/replay"] == Fail
+	switch {
+	case r.Signature != string(runner.ReplayDiffers):
+		return false
+	case slices.Contains(r.Symptoms, keys.AlsoSmallerTable):
+		forms := symptomsOf("forms")
+		return b[r.Operation+"/forms"] == Fail && (forms == nil || slices.Contains(forms, "failure:large-body/replay,must,wrong-detail"))
+	case runner.DependsOnTiming(r.Case):
+		return failsReplay && r.Harm != LostData && slices.ContainsFunc(symptomsOf("concurrent"), serverErrorSymptom.MatchString)
+	}
+	return failsReplay && slices.Contains(r.Symptoms, keys.AlsoNewTable)
 }
 
 // markLostFeature flags a case that passed in the baseline but is now skipped, or fails at a level

@@ -24,7 +24,7 @@ func (r *Report) adjustReproduction(result *render.Result, needsLoad bool) {
 	isThrottled := cause == runner.Stored503 && result.ErrorStatus == http.StatusTooManyRequests
 	needsLoad = needsLoad || isThrottled || cause == runner.LostRecords
 	rerun := r.command(result.Name())
-	if needsLoad || mayBeEvicted || slices.Contains(overloadCauses, cause) {
+	if needsLoad || mayBeEvicted || slices.Contains(overloadCauses, cause) || slices.Contains(result.Symptoms, runner.Transient) {
 		rerun = r.command(r.Only...) // the case may pass on its own
 	}
 	var hint string

@@ -16,19 +16,28 @@ const (
 	largeTableCommits   = 20
 )
 
-// AlsoSmallerTable is the symptom of a damaged large replay that the "forms" case finds too.
-const AlsoSmallerTable = "also-smaller-table"
+// Symptoms of a damaged large replay that another case finds too.
+const (
+	AlsoSmallerTable = "also-smaller-table" // the "forms" case
+	AlsoNewTable     = "also-new-table"     // the "replay" case
+)
 
 // testLargeTable retries a commit whose response is too large for many stores.
 func testLargeTable(r *caseRun) error {
 	err := r.checkRetryAfterGrowth(largeTableCommits, propertiesPerCommit, largeTableSize)
-	if !r.failsToo(err, func(r *caseRun) error { return r.checkRetryAfterGrowth(2, largeFormProperties/2, 0) }) {
+	failsWith := func(properties int) bool {
+		return r.failsToo(err, func(r *caseRun) error { return r.checkRetryAfterGrowth(2, properties/2, 0) })
+	}
+	failure, _ := errors.AsType[*runner.Outcome](err)
+	switch {
+	case !failsWith(largeFormProperties):
 		return err
+	case runner.NewResult("", err).Cause != runner.ReplayDiffers:
+		return runner.Repeatsf("the retry also fails for a much smaller table; see the replay, undone and forms cases")
+	case failsWith(0):
+		return failure.With(AlsoNewTable)
 	}
-	if failure, isOutcome := errors.AsType[*runner.Outcome](err); isOutcome && runner.NewResult("", err).Cause == runner.ReplayDiffers {
-		return failure.With(AlsoSmallerTable)
-	}
-	return runner.Repeatsf("the retry also fails for a much smaller table; see the replay, undone and forms cases")
+	return failure.With(AlsoSmallerTable)
 }
 
 // checkRetryAfterGrowth grows a table to at least minSize bytes, commits with a key, undoes the

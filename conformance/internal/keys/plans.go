@@ -5,6 +5,7 @@ import (
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 	"github.com/onceberg/onceberg/conformance/internal/runner"
+	"github.com/onceberg/onceberg/generated"
 )
 
 // IsScan reports whether an operation belongs to scan planning. These operations change no data, so
@@ -22,18 +23,22 @@ func (r *caseRun) scanIgnoresKey() bool {
 	}
 	shared := r.suite.probes[r.operation.ID]
 	shared.checkScan.Do(func() {
-		// A server that looks at the key needs three unrelated bugs to fail all of these.
-		testReuse := after((*caseRun).prepareAndSend, testOtherResource)
-		testRejection := cell{rejection, undone}.test
-		if r.operation.ID == "cancelPlanning" { // the suite can provoke no other rejection
-			testRejection = after((*caseRun).prepare, testMalformedKeys)
+		// A server that looks at the key needs three unrelated bugs to meet all of these conditions.
+		fails := func(check func(*caseRun) error) bool { return r.runControl(check).Status == runner.Fail }
+		retryAfterDrop := cell{change, dropped}.test
+		if !fails(retryAfterDrop) || !fails(after((*caseRun).prepareAndSend, testOtherResource)) || r.causeOfPlainRetry() != "" {
+			return
 		}
-		for _, check := range []func(*caseRun) error{cell{change, dropped}.test, testReuse, testRejection} {
-			if r.runControl(check).Status != runner.Fail {
-				return
-			}
+		if r.operation.ID == "planTableScan" {
+			shared.scanIgnoresKey = fails(cell{rejection, undone}.test)
+			return
 		}
-		shared.scanIgnoresKey = r.causeOfPlainRetry() == ""
+		// The suite can't provoke a final 4xx for a cancellation.
+		retryPlanAfterDrop := func(control *caseRun) error {
+			control.operation = generated.FindOperation("planTableScan")
+			return retryAfterDrop(control)
+		}
+		shared.scanIgnoresKey = !fails(retryPlanAfterDrop) || fails(after((*caseRun).prepare, testMalformedKeys))
 	})
 	return shared.scanIgnoresKey
 }

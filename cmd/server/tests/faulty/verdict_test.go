@@ -121,17 +121,25 @@ func TestBaselineDoesNotHideRegressions(t *testing.T) {
 // These lines from release 0.11 accept the same bugs, which are now reported differently.
 func TestBaselineAcceptsReclassifiedFailures(t *testing.T) {
 	t.Parallel()
-	for id, test := range map[string]struct {
+	for _, test := range []struct {
+		id       string
 		replay   func(*response)
 		baseline string
 	}{
-		"concurrent": {func(a *response) { *a = *stateUnknown }, "fail updateTable/concurrent should lost-data failure:should,lost-data,500"},
-		"large-table": {func(a *response) { a.body = a.body[:min(len(a.body), 65535)] }, // with the original Content-Length
-			"pass updateTable/large-table\nfail updateTable/forms must wrong-detail large-body"},
+		{"concurrent", func(a *response) { *a = *stateUnknown }, "fail updateTable/concurrent should lost-data failure:should,lost-data,500"},
+		{"large-table", func(a *response) { a.body = a.body[:min(len(a.body), 65535)] }, // with the original Content-Length
+			"pass updateTable/large-table\nfail updateTable/forms must wrong-detail failure:large-body/replay,must,wrong-detail large-body"},
+		{"large-table", func(a *response) { a.setBody(nil) }, "pass updateTable/large-table\nfail updateTable/replay must wrong-detail"},
+		{"concurrent", func(a *response) { a.setBody(nil) },
+			"fail updateTable/concurrent should lost-data failure:should,lost-data,500\nfail updateTable/replay must wrong-detail"},
 	} {
-		report := runSuite(t, &Fault{install: changeReplay(test.replay), retryTimeout: shortRetryTimeout}, "updateTable/"+id)
+		report := runSuite(t, &Fault{install: changeReplay(test.replay), retryTimeout: shortRetryTimeout}, "updateTable/"+test.id)
 		if r := report.Results[0]; r.Status != conformance.Fail || r.Harm == conformance.LostData {
-			t.Errorf("%s is %s with harm %q, want a failure that loses no data: %s", id, r.Status, r.Harm, r.Finding)
+			t.Errorf("%s is %s with harm %q, want a failure that loses no data: %s", test.id, r.Status, r.Harm, r.Finding)
+		}
+		unrelated := conformance.Baseline{"updateTable/forms": conformance.Fail, "updateTable/forms must lost-data large-body": conformance.Fail}
+		if unrelated.Apply(report); report.ExitCode() != conformance.ExitFail {
+			t.Errorf("an unrelated failure in the baseline hides %s", test.id)
 		}
 		expectBaselinePasses(t, report, test.baseline)
 	}
