@@ -101,7 +101,7 @@ func (o Options) validate(cases []runner.Case) error {
 	}
 	for _, pattern := range o.Only {
 		if !slices.ContainsFunc(cases, func(c runner.Case) bool { return matches(pattern, c) }) {
-			return fmt.Errorf("--only %q matches no case; use OPERATION/CASE, such as %s", pattern, cases[0].Name())
+			return fmt.Errorf("--only %q matches no case; use OPERATION/CASE, such as %s, where * is a wildcard", pattern, cases[0].Name())
 		}
 	}
 	return nil

@@ -12,7 +12,7 @@ import (
 // would otherwise pass to http.Server. Install Middleware after authentication and before any
 // middleware that begins a transaction:
 //
-//	handler := transaction(router) // without a transaction middleware: http.Handler(router)
+//	handler := transaction(router) // without transaction middleware: http.Handler(router)
 //	handler = runtime.Middleware(guard, runtime.IcebergOperations())(handler)
 //	handler = authenticate(handler) // and your other middleware
 //	handler = runtime.Protect(handler, guard)

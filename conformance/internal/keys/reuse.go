@@ -176,7 +176,7 @@ func testMalformedKeys(r *caseRun, p *preparedRequest) error {
 	before := p.readState()
 	for _, m := range malformedKeys {
 		if m.otherVersion && p.state == nil {
-			continue // DuckDB sends UUIDv4s for scan planning, which is harmless to repeat
+			continue // DuckDB's main branch sends UUIDv4s for scan planning, which is harmless to repeat
 		}
 		got := r.Send(p.request, rest.SendOptions{Keys: strings.Split(m.change(newKey()), "\n"), Note: m.name})
 		after := p.readState()

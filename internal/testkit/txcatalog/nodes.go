@@ -83,7 +83,7 @@ func (c *Catalog) onServeMux(guard *runtime.Guard, position Position) http.Handl
 	if position == TransactionBefore {
 		return runtime.Protect(authenticate(transaction(runtime.Middleware(guard, runtime.IcebergOperations())(router))), guard)
 	}
-	handler := transaction(router) // without a transaction middleware: http.Handler(router)
+	handler := transaction(router) // without transaction middleware: http.Handler(router)
 	handler = runtime.Middleware(guard, runtime.IcebergOperations())(handler)
 	handler = authenticate(handler) // and your other middleware
 	handler = runtime.Protect(handler, guard)

@@ -40,7 +40,7 @@ func TraitsOf(method string, rule *iceberg.Rule, status int, position entry.Posi
 		t.HasPlainSuccess = t.NeedsBody || status == http.StatusNoContent
 		return t
 	}
-	t.AcceptsAnyUUID = rule.Effect == iceberg.Plan // DuckDB sends UUIDv4 keys for plans
+	t.AcceptsAnyUUID = rule.Effect == iceberg.Plan // DuckDB's main branch sends UUIDv4 keys for plans
 	t.HasPlainSuccess = true
 	t.NeedsRequestBody = method == http.MethodPost && rule.Effect != iceberg.Drop
 	t.IsCorrectedWithoutKey = t.IsCheckedCommit

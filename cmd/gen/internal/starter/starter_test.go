@@ -94,7 +94,7 @@ func TestPlan(t *testing.T) {
 		},
 		"existing server on Echo with its transaction behind the guard": {
 			files: files{"go.mod": goMod, "app.go": "package main\nimport \"github.com/labstack/echo/v4\""},
-			want:  files{next: "echov4.Protect(e, guard)\n\t// If you have a transaction middleware, e.Use(transaction) goes here."},
+			want:  files{next: "echov4.Protect(e, guard)\n\t// If you have transaction middleware, e.Use(transaction) goes here."},
 		},
 		"existing server on Fiber": {
 			files: files{"go.mod": goMod, "app.go": "package main\nimport \"github.com/gofiber/fiber/v3\""},
