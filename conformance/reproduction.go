@@ -23,8 +23,9 @@ func (r *Report) adjustReproduction(result *render.Result, needsLoad bool) {
 	mayBeEvicted := cause == runner.ForgottenKey && !strings.HasPrefix(result.Case, "many-")
 	isThrottled := cause == runner.Stored503 && result.ErrorStatus == http.StatusTooManyRequests
 	needsLoad = needsLoad || isThrottled || cause == runner.LostRecords
+	mayBeOverloaded := slices.Contains(overloadCauses, cause) || slices.Contains(result.Symptoms, runner.Transient)
 	rerun := r.command(result.Name())
-	if needsLoad || mayBeEvicted || slices.Contains(overloadCauses, cause) || slices.Contains(result.Symptoms, runner.Transient) {
+	if needsLoad || mayBeEvicted || mayBeOverloaded {
 		rerun = r.command(r.Only...) // the case may pass on its own
 	}
 	var hint string

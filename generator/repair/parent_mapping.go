@@ -99,15 +99,15 @@ func (m tagMapper) parentValues(union, variant *document.Node, parents []*docume
 			target := m.original.Resolve(m.original.Lookup(document.SchemaPointer(document.SchemaName(name.Str()))))
 			isTarget := func(n *document.Node) bool { return m.original.Resolve(n) == target }
 			isUnlistedSubtype := slices.Contains(m.withParents(target), schema) && !slices.ContainsFunc(variants(union), isTarget)
-			users := slices.DeleteFunc(variants(union), func(n *document.Node) bool {
-				return !slices.Contains(m.withParents(append(variants(m.original.Resolve(n)), n)...), target)
-			})
+			isDefault := value == document.SchemaName(name.Str())
+			isPart := target != parent && m.includes(variant, target)
+			isRival := func(n *document.Node) bool { return n != variant && m.includes(n, target) }
 			switch {
 			case target == schema:
 				values = append(values, value)
-			case isUnlistedSubtype && value != document.SchemaName(name.Str()): // not just a default
+			case isUnlistedSubtype && !isDefault:
 				ofSubtypes = append(ofSubtypes, value)
-			case target != parent && slices.Equal(users, []*document.Node{variant}) && value != document.SchemaName(name.Str()):
+			case isPart && !isDefault && !slices.ContainsFunc(variants(union), isRival):
 				ofParts = append(ofParts, value)
 				others = append(others, value)
 			default:
@@ -119,6 +119,12 @@ func (m tagMapper) parentValues(union, variant *document.Node, parents []*docume
 		return ofParts, others
 	}
 	return values, others
+}
+
+// includes reports whether a variant, or one of its own variants, is target or extends it.
+func (m tagMapper) includes(variant, target *document.Node) bool {
+	nested := variants(m.original.Resolve(variant))
+	return slices.Contains(m.withParents(append(nested, variant)...), target)
 }
 
 // allowsValue reports whether value is in every const and enum that schemas declare for property.

@@ -130,8 +130,10 @@ func TestBaselineAcceptsReclassifiedFailures(t *testing.T) {
 		{"large-table", func(a *response) { a.body = a.body[:min(len(a.body), 65535)] }, // with the original Content-Length
 			"pass updateTable/large-table\nfail updateTable/forms must wrong-detail failure:large-body/replay,must,wrong-detail large-body"},
 		{"large-table", func(a *response) { a.setBody(nil) }, "pass updateTable/large-table\nfail updateTable/replay must wrong-detail"},
-		{"concurrent", func(a *response) { a.setBody(nil) },
-			"fail updateTable/concurrent should lost-data failure:should,lost-data,500\nfail updateTable/replay must wrong-detail"},
+		{
+			"concurrent", func(a *response) { a.setBody(nil) },
+			"fail updateTable/concurrent should lost-data failure:should,lost-data,500\nfail updateTable/replay must wrong-detail",
+		},
 	} {
 		report := runSuite(t, &Fault{install: changeReplay(test.replay), retryTimeout: shortRetryTimeout}, "updateTable/"+test.id)
 		if r := report.Results[0]; r.Status != conformance.Fail || r.Harm == conformance.LostData {
