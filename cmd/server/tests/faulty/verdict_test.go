@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/conformance"
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 // editSnapshots sets a field on every snapshot in the responses, or removes it if value is nil.
@@ -121,6 +122,7 @@ func TestBaselineDoesNotHideRegressions(t *testing.T) {
 // These lines from release 0.11 accept the same bugs, which are now reported differently.
 func TestBaselineAcceptsReclassifiedFailures(t *testing.T) {
 	t.Parallel()
+	testkit.SkipIfShort(t, "builds several large tables")
 	for _, test := range []struct {
 		id       string
 		replay   func(*response)
