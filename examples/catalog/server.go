@@ -41,7 +41,7 @@ type server struct {
 func openServer(ctx context.Context, dsn string, folders ...string) (s *server, err error) {
 	s = &server{}
 	file := filepath.Join(folders[0], sqliteFile)
-	s.files, err = metadata.OpenWarehouse(folders, file) // clients can't use the database file as a location
+	s.files, err = metadata.OpenWarehouse(folders, file) // no client may choose the database as a location
 	if err != nil {
 		return nil, err
 	}

@@ -81,7 +81,7 @@ func (s *server) loadTable(ctx context.Context, in catalog.LoadTableInput) (*cat
 	if err != nil {
 		return nil, err
 	}
-	if runtime.NotModified(ctx, etag) { // the client's copy is current, so it gets a 304
+	if runtime.NotModified(ctx, etag) { // the client has this version, and gets 304
 		return nil, nil
 	}
 
