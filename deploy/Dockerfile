@@ -17,7 +17,7 @@ RUN CGO_ENABLED=0 go build -tags gcs,azure -ldflags="-s -X main.release=${VERSIO
 RUN mkdir /out/data
 
 # The base image includes CA certificates and time zone data. 65532 is its nonroot user.
-FROM gcr.io/distroless/static-debian12
+FROM gcr.io/distroless/static-debian13
 COPY --from=build /out/server /usr/local/bin/server
 COPY --from=build --chown=65532:65532 /out/data /var/lib/onceberg
 USER 65532:65532

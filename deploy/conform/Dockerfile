@@ -12,7 +12,7 @@ ARG VERSION=
 RUN go build -trimpath -ldflags="-s -X main.release=${VERSION}" -o /out/conform ./cmd/conform
 
 # The base image includes CA certificates. 65532 is its nonroot user.
-FROM gcr.io/distroless/static-debian12
+FROM gcr.io/distroless/static-debian13
 COPY --from=build /out/conform /usr/local/bin/conform
 USER 65532:65532
 ENTRYPOINT ["/usr/local/bin/conform"]
