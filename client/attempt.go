@@ -108,6 +108,9 @@ func (l *retryLoop) sendFiltered(conns *connectionFilter) (a attempt) {
 	trace := conns.trace()
 	trace.WroteHeaders = func() { sent.Add(1) }
 	ctx, cancel := context.WithCancelCause(httptrace.WithClientTrace(l.request.Context(), trace))
+	if l.keyed {
+		ctx = httptrace.WithClientTrace(ctx, l.expiryTrace(cancel))
+	}
 	// The timeout ends with this call, because streaming a large response may take longer.
 	if timeout := l.timeout; timeout > 0 {
 		defer time.AfterFunc(timeout, func() { cancel(timeoutError{timeout}) }).Stop()
@@ -131,6 +134,29 @@ func (l *retryLoop) sendFiltered(conns *connectionFilter) (a attempt) {
 	}
 	response.Request = request.WithContext(l.request.Context())
 	return a
+}
+
+// expiryTrace returns hooks that cancel an attempt before it resends an expired key. net/http resends
+// a keyed request by itself when a reused connection breaks, as it does after the machine has slept.
+func (l *retryLoop) expiryTrace(cancel context.CancelCauseFunc) *httptrace.ClientTrace {
+	var wasSent atomic.Bool
+	wasSent.Store(l.attempts > 1)
+	return &httptrace.ClientTrace{
+		WroteHeaderField: func(name string, _ []string) {
+			if strings.EqualFold(name, l.op.KeyHeader) { // Base may also send its own requests
+				wasSent.Store(true)
+			}
+		},
+		GotConn: func(info httptrace.GotConnInfo) {
+			if !wasSent.Load() || !l.keyExpired(l.options.Clock.Now()) {
+				return
+			}
+			cancel(ErrLifetime)
+			if !hasNegotiatedHTTP2(info) {
+				_ = info.Conn.Close() // HTTP/1 writes the request before it notices the cancellation
+			}
+		},
+	}
 }
 
 // record updates the loop's state with the result of an attempt.

@@ -38,7 +38,7 @@ func (t *Transport) newCommitLoop(l *retryLoop, lookup *commitLookup, digest str
 	return &commitLoop{retryLoop: l, lookup: lookup, transport: t, digest: digest, cause: errSentBefore}
 }
 
-var errSentBefore = errors.New("the same commit was already sent")
+var errSentBefore = errors.New("the same request was already sent")
 
 // resolve returns the catalog's response, or one synthesized from what the tables prove.
 func (c *commitLoop) resolve() (*http.Response, error) {

@@ -42,6 +42,37 @@ func TestKeyExpiresDuringBackoff(t *testing.T) {
 	}
 }
 
+// skewedReadings returns two times between which the wall clock advanced more (sign 1) or less
+// (sign -1) than the monotonic clock. Package time can't construct such a pair, but Now reads the
+// clocks one after the other, so their offset varies by nanoseconds.
+func skewedReadings(t *testing.T, sign time.Duration) (a, b time.Time) {
+	t.Helper()
+	for range 1_000_000 {
+		a, b = time.Now(), time.Now()
+		if skew := b.Round(0).Sub(a) - b.Sub(a); sign*skew > 0 {
+			return a, b
+		}
+	}
+	t.Skip("this system's clocks advance in lockstep")
+	return a, b
+}
+
+func TestKeyExpiresByEitherClock(t *testing.T) {
+	t.Parallel()
+	for name, sign := range map[string]time.Duration{"wall": 1, "monotonic": -1} {
+		start, later := skewedReadings(t, sign)
+		elapsed := max(later.Sub(start), later.Round(0).Sub(start))
+		expiry := later.Add(30*time.Minute - elapsed)
+		transport := newTransport(t, icebergError(500, ""), created)
+		transport.clock.now = start
+		transport.clock.onWait = func(pause time.Duration) { transport.clock.now = expiry.Add(-pause) }
+		_, _, err := transport.createNamespace(t)
+		if sent := len(transport.network.mutations); !errors.Is(err, client.ErrLifetime) || sent != 1 {
+			t.Errorf("%s clock: got %v after %d attempts, want ErrLifetime after 1", name, err, sent)
+		}
+	}
+}
+
 // The Transport does not wait if the next attempt would start after the deadline.
 func TestDeadlineBeforeNextAttempt(t *testing.T) {
 	t.Parallel()

@@ -14,9 +14,11 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/onceberg/onceberg/client"
 	"github.com/onceberg/onceberg/internal/testkit"
+	"github.com/onceberg/onceberg/internal/testkit/pipenet"
 )
 
 var configResponse = fmt.Sprintf("HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s", len(configWithKeys), configWithKeys)
@@ -75,6 +77,28 @@ func TestResentByNetHTTP(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The machine sleeps past the key lifetime, and wakes to find its reused connection broken.
+func TestExpiredKeyIsNotResentByNetHTTP(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		clock := &fakeClock{now: time.Now()}
+		var drops atomic.Int32
+		url := pipenet.Serve(t, &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.Method == http.MethodDelete && drops.Add(1) == 1 {
+				clock.advance(time.Hour)
+				panic(http.ErrAbortHandler)
+			}
+			_, _ = io.WriteString(w, configWithKeys)
+		})})
+		transport := newNetworkTransport(t, &http.Transport{DialContext: pipenet.Dial}, func(o *client.Options) { o.Clock = clock })
+		_, err := transport.RoundTrip(newRequest(t, http.MethodDelete, url+"/v1/namespaces/db", ""))
+		synctest.Wait()
+		if !errors.Is(err, client.ErrLifetime) || !client.IsStateUnknown(err) || drops.Load() != 1 {
+			t.Errorf("got %v after %d drops, want ErrLifetime and an unknown state after 1", err, drops.Load())
+		}
+	})
 }
 
 // If no connection could be opened, the mutation was not applied.

@@ -1,11 +1,14 @@
 package client_test
 
 import (
+	"errors"
 	"io"
 	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/onceberg/onceberg/client"
 )
 
 // The token expires between two attempts. PyIceberg renews it only after a 401, and then repeats its request without a key.
@@ -39,6 +42,28 @@ func TestRetryAfterTokenRefreshKeepsKey(t *testing.T) {
 				t.Errorf("%v: a new request has the old key", c)
 			}
 		})
+	}
+}
+
+// The machine sleeps past the key lifetime while the engine renews its token.
+func TestKeyExpiresDuringTokenRefresh(t *testing.T) {
+	t.Parallel()
+	for _, agent := range []string{"PyIceberg/0.12.0", "duckdb/v1.5.0(linux_amd64)"} {
+		transport := newTransportWith(t, resolveCommits, reply{err: io.EOF}, icebergError(401, "NotAuthorizedException"))
+		drop := newRequest(t, "DELETE", orders, "")
+		drop.Header.Set("User-Agent", agent)
+		if agent != "PyIceberg/0.12.0" { // the table is loaded first
+			transport.network.replies = slices.Insert(transport.network.replies, 0, created)
+		}
+		if status, _, err := transport.send(t, drop); status != 401 {
+			t.Fatalf("%s: got %d, %v; want 401", agent, status, err)
+		}
+		transport.clock.advance(time.Hour)
+		transport.network.mutations = nil
+		_, _, err := transport.send(t, drop)
+		if sent := len(transport.network.mutations); !errors.Is(err, client.ErrLifetime) || !client.IsStateUnknown(err) || sent != 0 {
+			t.Errorf("%s: got %v after %d requests, want ErrLifetime and an unknown state after none", agent, err, sent)
+		}
 	}
 }
 

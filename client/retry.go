@@ -70,7 +70,7 @@ func (t *Transport) newRetryLoop(r *http.Request, op *runtime.Operation, lifetim
 		l.hasCallerKey = true
 		created := keyTime(l.key)
 		if created.Before(now) {
-			l.expires = created.Add(lifetime)
+			l.expires = now.Add(lifetime - now.Sub(created)) // keeps the monotonic reading
 		}
 		// A key that predates the Transport may have been used by an earlier process.
 		mayBeFromEarlierProcess := l.keyed && created.UnixMilli() < t.created.UnixMilli()
@@ -153,7 +153,12 @@ func (l *retryLoop) ignoresStopAt(a attempt) bool {
 	return l.awaitsRestart && isUnavailable
 }
 
-func (l *retryLoop) keyExpired(at time.Time) bool { return l.keyed && !at.Before(l.expires) }
+// keyExpired reports whether the key has expired by either clock. The monotonic clock stops while
+// the machine sleeps, and the wall clock, which Round(0) selects, can be set back.
+func (l *retryLoop) keyExpired(at time.Time) bool {
+	isValid := at.Before(l.expires) && at.Round(0).Before(l.expires)
+	return l.keyed && !isValid
+}
 
 func (l *retryLoop) reportAttempt(n int, a attempt, pause time.Duration) {
 	if l.options.OnAttempt == nil || !l.keyed {

@@ -35,8 +35,9 @@ func (l *retryLoop) engineRetryWindow(response *http.Response) time.Duration {
 type retryKeys struct{ byDigest sync.Map }
 
 type keyedCall struct {
-	key   string
-	ended context.Context // done once the engine stops waiting for the response
+	key     string
+	expires time.Time
+	ended   context.Context // done once the engine stops waiting for the response
 }
 
 // begin registers a keyed request. If it retries an earlier request with the same digest, it takes
@@ -44,13 +45,15 @@ type keyedCall struct {
 func (k *retryKeys) begin(l *retryLoop, digest string) (end func(window time.Duration)) {
 	if earlier := k.takeEnded(digest); earlier != nil {
 		l.key = earlier.key
+		l.expires = earlier.expires
+		l.unprotected = l.keyExpired(l.options.Clock.Now())
 		l.hasCallerKey = true
 		l.mayHaveApplied = true
 		l.request.Header.Set(l.op.KeyHeader, l.key)
 	}
 
 	ended, cancel := context.WithCancel(l.request.Context())
-	call := &keyedCall{l.key, ended}
+	call := &keyedCall{l.key, l.expires, ended}
 	k.byDigest.Store(digest, call)
 	return func(window time.Duration) {
 		defer cancel()

@@ -155,6 +155,8 @@ func (t *Transport) sendAndResolve(l *retryLoop, config catalogConfig) (response
 		response, err = t.newCommitLoop(l, &commitLookup{r, commit}, digest).resolve()
 	case isHarmless && !l.keyed:
 		return l.sendHarmless()
+	case keepsKey && l.unprotected && !isHarmless: // the key expired before the engine's retry
+		return nil, l.newError(0, ErrLifetime, errSentBefore)
 	case l.forDuckDB:
 		response, err = l.sendForDuckDB(r, body)
 	case keepsKey:
