@@ -151,6 +151,7 @@ func analyze(spec []byte, c Settings, allowMissing bool) (*Analysis, error) {
 	if c.Router != setting.RouterNone {
 		a.warnAboutExtensions(extensions, repaired)
 		a.warnAboutRawSchemas()
+		a.warnAboutNonObjectVariants()
 	}
 	a.warnAboutRepairs(repaired.Warnings)
 	a.warn(a.Plan.Warnings...)

@@ -200,3 +200,17 @@ func (a *Analysis) warnAboutRawSchemas() {
 			", after moving any inline ones to components/schemas")
 	}
 }
+
+// warnAboutNonObjectVariants warns about each union that allows a scalar or an array, but whose Go
+// type has fields and therefore decodes only objects.
+func (a *Analysis) warnAboutNonObjectVariants() {
+	isNonObject := func(name string) bool { return name != "object" && name != "null" }
+	allowsNonObject := func(v plan.Variant) bool { return slices.ContainsFunc(v.Types, isNonObject) }
+	repair.WalkTyped(a.Repaired, func(p document.Pointer, n *document.Node) {
+		if repair.NarrowsToObject(n) && slices.ContainsFunc(slices.Concat(a.Plan.Unions[p]...), allowsNonObject) {
+			a.warn(a.Repaired.Errorf(p, "the Go type rejects the union's scalars and arrays, because there are properties next to "+
+				"the variants; to accept them, list the schema under %s, after moving it to components/schemas if it is inline",
+				a.config.Source.Where("raw")))
+		}
+	})
+}

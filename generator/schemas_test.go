@@ -143,6 +143,37 @@ func TestSchemasThatBecomeRaw(t *testing.T) {
 	}
 }
 
+func TestNonObjectVariantsNextToProperties(t *testing.T) {
+	t.Parallel()
+	const union, properties = "oneOf: [{type: boolean}, {@O}]", "properties: {p: {@S}}"
+	for schema, warns := range map[string]bool{
+		union + ", " + properties:                      true,
+		union + ", additionalProperties: true":         true,
+		"anyOf: [{items: {@S}}, {@O}], " + properties:  true,
+		"oneOf: [{@S}, {@O}], " + properties:           true,
+		"oneOf: [{@U}, {@O}], " + properties:           true,
+		"items: {allOf: [{@U}, {" + properties + "}]}": true,
+		"allOf: [{@U}, {" + properties + "}, {@O}]":    false,
+		union + ", type: object, " + properties:        false,
+		union + ", additionalProperties: false":        false,
+		"oneOf: [{type: object}, {@O}], " + properties: false,
+		"oneOf: [{@S}, {type: 'null'}], " + properties: false,
+	} {
+		t.Run(schema, func(t *testing.T) {
+			t.Parallel()
+			var warnings []string
+			if warns {
+				warnings = []string{"rejects the union's scalars and arrays"}
+			}
+			spec := specWith("A: {"+schema+"}", "S: {type: string}", "O: {type: object}", "U: {"+union+"}")
+			c := defaultConfig()
+			expectCode(t, spec, c, "type A ", warnings...)
+			c.Raw = []string{"A"}
+			expectCode(t, spec, c, "type A = json.RawMessage")
+		})
+	}
+}
+
 func TestGoNamesNeedTheSetting(t *testing.T) {
 	t.Parallel()
 	spec := specWith("A: {x-go-name: Loan, properties: {id: {type: string, x-go-name: ID}, next: {@A}}}")

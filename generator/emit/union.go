@@ -31,6 +31,13 @@ type union struct {
 	// Shape and Mapping are as in plan.Overlap.
 	Shape   string
 	Mapping *plan.Mapping
+	// Parents lists, by discriminator value, the parents that also accept it, nearest first.
+	Parents map[string][]parentLink
+}
+
+// parentLink pairs two variants of a union, one of which extends the other.
+type parentLink struct {
+	Subtype, Parent *variant
 }
 
 // HasFields reports whether the union has properties of its own.
@@ -71,8 +78,10 @@ type variant struct {
 	// Descriptions and Tag are the trailing arguments of codec.As and codec.From respectively,
 	// including the leading comma.
 	Descriptions, Tag string
-	// Values are the discriminator values that select the variant.
+	// Values are the discriminator values that the variant accepts, its own before its subtypes'.
 	Values []string
+	// Parents are the variants that accept any of its own values, nearest first.
+	Parents []*variant
 	// IsLiteral is true if these values are numbers or booleans.
 	IsLiteral bool
 	// Overlap is its index in plan.Overlap.Variants, or -1.
@@ -150,6 +159,9 @@ func (all unions) describe(t codegen.TypeDefinition) union {
 		if len(excluded) == len(t.Schema.UnionElements) {
 			v.Excluded = u.clearFieldArguments(excluded[i])
 		}
+		if len(v.Values) > 0 {
+			v.Label = strings.Join(v.Values, " or ")
+		}
 		v.IsLiteral = len(v.Values) > 0 && literals[v.Values[0]] != nil
 		v.Decode = "As" + v.Method()
 		if u.HasFields() && len(t.Schema.DiscriminatorCases()) == 0 {
@@ -157,8 +169,29 @@ func (all unions) describe(t codegen.TypeDefinition) union {
 		}
 		u.Variants = append(u.Variants, v)
 	}
+	if parents, ok := extensions[extension.Parents].(map[string]any); ok {
+		u.linkParents(parents)
+	}
 	u.setNames(all.taken)
 	return u
+}
+
+// linkParents makes parents accept their subtypes' values, given the value of extension.Parents.
+func (u *union) linkParents(parents map[string]any) {
+	u.Parents = map[string][]parentLink{}
+	for _, c := range u.Schema.DiscriminatorCases() {
+		i := slices.IndexFunc(u.Variants, func(v variant) bool { return v.Method() == c.Method })
+		subtype := &u.Variants[i]
+		indexes, _ := parents[c.Value].([]any)
+		for _, index := range indexes {
+			parent := &u.Variants[int(index.(float64))]
+			parent.accept(u.Schema.Discriminator.Property, append(parent.Values, c.Value))
+			u.Parents[c.Value] = append(u.Parents[c.Value], parentLink{subtype, parent})
+			if !slices.Contains(subtype.Parents, parent) {
+				subtype.Parents = append(subtype.Parents, parent)
+			}
+		}
+	}
 }
 
 func allowsComposite(v plan.Variant) bool {
@@ -175,7 +208,11 @@ func (v *variant) setDiscriminator(union codegen.Schema, order []any) {
 		}
 	}
 	slices.SortStableFunc(values, func(a, b string) int { return slices.Index(order, any(a)) - slices.Index(order, any(b)) })
-	tag := union.Discriminator.Property
+	v.accept(union.Discriminator.Property, values)
+}
+
+// accept sets the discriminator values that AsX and FromX accept.
+func (v *variant) accept(tag string, values []string) {
 	v.Descriptions = formatDescriptions(plan.Variant{Types: []string{"object"}, Tag: tag, Values: values, Required: []string{tag}})
 	if values != nil {
 		v.setTag(tag, values)
@@ -185,7 +222,6 @@ func (v *variant) setDiscriminator(union codegen.Schema, order []any) {
 func (v *variant) setTag(tag string, values []string) {
 	v.Tag = fmt.Sprintf(", %q, %s", tag, quoteList(values))
 	v.Values = values
-	v.Label = strings.Join(values, " or ")
 }
 
 // setNames chooses names such as TableUpdateVisitor and Visit, adding a suffix if the spec already

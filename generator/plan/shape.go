@@ -293,6 +293,9 @@ func (b *shapeBuilder) setUnion(s *Shape, schema flatSchema) {
 	s.Discriminator = u.discriminator
 	var outlines [][]outline
 	for i, at := range u.variants {
+		if u.discriminator != "" && slices.Index(u.values, u.values[i]) < i {
+			continue // the mapping gives this variant's name to another
+		}
 		variant := b.choose(schema, at)
 		name := b.addShape(variant)
 		if u.discriminator != "" {

@@ -29,14 +29,20 @@ func (r *repairer) completeTags(original *document.Document) {
 			m.originals[origin.Of(n)] = n
 		}
 	})
-	r.WalkSchemas(func(_ document.Pointer, n *document.Node) {
+	isInRequest := findUsedSchemas(r.Document, isOutsideRequests)
+	r.WalkSchemas(func(p document.Pointer, n *document.Node) {
 		if !n.Has("discriminator") {
 			return
 		}
 		m.complete(n)
+		before := n.At("discriminator", "mapping").Clone()
 		for _, variant := range variants(n) {
 			m.inheritValues(n, variant)
+			if isInRequest(p) { // elsewhere the conflict compiles, so programs may rely on its outcome
+				m.reclaimName(n, variant)
+			}
 		}
+		m.markListedParents(n, before)
 	})
 }
 

@@ -95,6 +95,8 @@ func (m *merger) merge(into, n *document.Node, p document.Pointer) error {
 			if err := m.mergeKeyword(into, keyword, value, p.To(keyword)); err != nil {
 				return err
 			}
+		case keyword == "type" && old.Line == 0:
+			old.SetPosition(value) // NarrowsToObject tells declared types from implied ones
 		}
 	}
 	return nil

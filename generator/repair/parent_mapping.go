@@ -96,7 +96,7 @@ func (m tagMapper) parentValues(union, variant *document.Node, parents []*docume
 			continue
 		}
 		for value, name := range discriminator.Get("mapping").Members() {
-			target := m.original.Resolve(m.original.Lookup(document.SchemaPointer(document.SchemaName(name.Str()))))
+			target := m.mappedSchema(name)
 			isTarget := func(n *document.Node) bool { return m.original.Resolve(n) == target }
 			isUnlistedSubtype := slices.Contains(m.withParents(target), schema) && !slices.ContainsFunc(variants(union), isTarget)
 			isDefault := value == document.SchemaName(name.Str())

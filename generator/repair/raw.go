@@ -103,6 +103,13 @@ func (r *repairer) findSchemasInCode() func(document.Pointer) bool {
 // text or bytes.
 func hasNoGoType(p document.Pointer) bool { return isOutsideModels(p, false) }
 
+// isOutsideRequests is like hasNoGoType, but returns true for all of an operation's responses.
+func isOutsideRequests(p document.Pointer) bool {
+	tokens := p.Tokens()
+	isResponse := len(tokens) > 3 && tokens[3] == "responses" // as in /paths/{path}/{method}/responses
+	return isResponse || hasNoGoType(p)
+}
+
 // isOutsideModels is like hasNoGoType, but returns false for error responses if hasTypedErrors is
 // set.
 func isOutsideModels(p document.Pointer, hasTypedErrors bool) bool {
@@ -275,6 +282,15 @@ func fitsIntegerFormat(value, format string) bool {
 		_, err = strconv.ParseInt(value, 10, bits)
 	}
 	return err == nil
+}
+
+// NarrowsToObject reports whether a repaired union decodes only objects because its Go type has
+// fields, although the spec gives it no type.
+func NarrowsToObject(union *document.Node) bool {
+	hasFields := hasProperties(union) || allowsAdditionalProperties(union)
+	declaresType := union.Has("type") && union.Get("type").Line > 0 // an implied type has no position
+	isNullableAlias := len(variants(union)) == 1 && spelling.DeclaresNull(union)
+	return hasFields && !declaresType && !isNullableAlias
 }
 
 // isMap reports whether the Go type of a schema is a map.

@@ -43,6 +43,7 @@ func newSuites(t *testing.T, models int) *suites {
 	s.addModels(t, c)
 	s.addWire(t, c)
 	s.addValues(t, c)
+	s.addParents(t, c)
 	return s
 }
 
@@ -84,6 +85,14 @@ func (s *suites) addValues(t *testing.T, c generator.Config) {
 		spec := append(read(t, "cases/"+name+"/openapi.yaml"), "x-onceberg-go-names: true\n"...)
 		s.add(t, name, spec, c, "values/post_test.go", "values/json_test.go", "values/"+name+"_test.go")
 	}
+}
+
+// addParents adds the tests of unions that list a subtype and its parent.
+func (s *suites) addParents(t *testing.T, c generator.Config) {
+	t.Helper()
+	c.ValidateRequests = c.Models == 2
+	spec := read(t, "testdata/parents/unions.yaml")
+	s.add(t, "parents", spec, c, "values/post_test.go", "values/json_test.go", "parents/parents_test.go")
 }
 
 // addOwnPaths adds the tests that compare the same operations in an extension of Iceberg's spec and

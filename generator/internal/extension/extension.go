@@ -22,6 +22,9 @@ const (
 	Mapping = "x-onceberg-mapping"
 	// Literals is an object whose keys are the discriminator values that are numbers or booleans.
 	Literals = "x-onceberg-literals"
+	// Parents maps each discriminator value to the indexes of the variants that its own variant
+	// extends, nearest first.
+	Parents = "x-onceberg-parents"
 )
 
 // GoName holds an operation's x-go-name, if it takes effect.

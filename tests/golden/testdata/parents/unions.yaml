@@ -1,0 +1,49 @@
+# Unions without a mapping that list subtypes along with their parents.
+# Package compat compiles every openapi.yaml with release 0.12, whose code for Pet doesn't compile,
+# so this file has another name.
+openapi: 3.1.0
+info: {title: T, version: "1"}
+paths:
+  /all:
+    post:
+      operationId: send
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/All"}}}}
+      responses: {"200": {description: the same, content: {application/json: {schema: {$ref: "#/components/schemas/All"}}}}}
+components:
+  schemas:
+    All:
+      properties:
+        last: {$ref: "#/components/schemas/Last"}
+        first: {$ref: "#/components/schemas/First"}
+        nested: {$ref: "#/components/schemas/Nested"}
+        pet: {$ref: "#/components/schemas/Pet"}
+    Last:
+      anyOf:
+        - $ref: "#/components/schemas/Visa"
+        - $ref: "#/components/schemas/Card"
+        - $ref: "#/components/schemas/Cash"
+        - $ref: "#/components/schemas/Method"
+      discriminator: {propertyName: kind}
+    First:
+      oneOf: [{$ref: "#/components/schemas/Method"}, {$ref: "#/components/schemas/Card"}]
+      discriminator: {propertyName: kind}
+      properties: {note: {type: string}}
+    Nested:
+      oneOf: [{$ref: "#/components/schemas/Money"}, {$ref: "#/components/schemas/Method"}]
+      discriminator: {propertyName: kind}
+    Money:
+      oneOf: [{$ref: "#/components/schemas/Card"}, {$ref: "#/components/schemas/Cash"}]
+      discriminator: {propertyName: kind}
+    Method:
+      required: [kind]
+      properties: {kind: {type: string, enum: [card, cash, coins, voucher, visa]}}
+      discriminator: {propertyName: kind, mapping: {voucher: Voucher, card: Card, visa: Visa, cash: Cash, coins: Cash}}
+    Card: {allOf: [{$ref: "#/components/schemas/Method"}, {properties: {holder: {type: string}}}]}
+    Visa: {allOf: [{$ref: "#/components/schemas/Card"}, {properties: {bank: {type: string}}}]}
+    Cash: {allOf: [{$ref: "#/components/schemas/Method"}, {properties: {till: {type: string}}}]}
+    Voucher: {allOf: [{$ref: "#/components/schemas/Method"}, {properties: {code: {type: string}}}]}
+    Pet:
+      anyOf: [{$ref: "#/components/schemas/Cat"}, {$ref: "#/components/schemas/Animal"}]
+      discriminator: {propertyName: kind}
+    Animal: {required: [kind], properties: {kind: {type: string, enum: [Cat, Dog]}}}
+    Cat: {allOf: [{$ref: "#/components/schemas/Animal"}, {properties: {lives: {type: integer}}}]}
