@@ -25,7 +25,7 @@ components:
         - $ref: "#/components/schemas/Method"
       discriminator: {propertyName: kind}
     First:
-      oneOf: [{$ref: "#/components/schemas/Method"}, {$ref: "#/components/schemas/Card"}]
+      oneOf: [{$ref: "#/components/schemas/Method"}, {$ref: "#/components/schemas/Card"}, {$ref: "#/components/schemas/Cash"}]
       discriminator: {propertyName: kind}
       properties: {note: {type: string}}
     Nested:
