@@ -25,11 +25,19 @@ type deleteIndex struct {
 	// byPartition lists each partition's delete files, newest first. Equality deletes from
 	// unpartitioned specs are under the key allPartitions.
 	byPartition map[string][]*deleteEntry
+	// newest holds the highest sequence number in each group of deletes that is matched by partition.
+	newest map[deleteGroup]int64
 	// byPath is sorted by path hash.
 	byPath []fileDelete
 }
 
 const allPartitions = ""
+
+// deleteGroup identifies the equality or position deletes of one partition spec.
+type deleteGroup struct {
+	spec       int
+	isEquality bool
+}
 
 // deleteEntry is a delete file with the ranges of values that it may delete.
 type deleteEntry struct {
@@ -60,12 +68,13 @@ func hashPath(path string) pathHash {
 func comparePaths(a, b fileDelete) int { return bytes.Compare(a.path[:], b.path[:]) }
 
 func (p *Plan) indexDeletes(ctx context.Context, all []manifest) (*deleteIndex, error) {
-	index := &deleteIndex{byPartition: map[string][]*deleteEntry{}}
+	index := &deleteIndex{byPartition: map[string][]*deleteEntry{}, newest: map[deleteGroup]int64{}}
 	err := p.visitEntries(ctx, all, func(e *entry) error {
 		if table.IsDeletionVector(e.file) && e.file.ReferencedDataFile() == nil {
 			return unsupportedError("the deletion vector in %s does not reference a data file", e.file.FilePath())
 		}
-		if err := cmp.Or(e.checkSequence(), p.memory.reserve(ctx, index.add(e, p.columns))); err != nil {
+		size, err := index.add(e, p.columns)
+		if err := cmp.Or(err, e.checkSequence(), p.memory.reserve(ctx, size)); err != nil {
 			return err
 		}
 		return index.files.add(ctx, p.memory, encodeDeleteFile(e))
@@ -87,7 +96,7 @@ func (p *Plan) indexDeletes(ctx context.Context, all []manifest) (*deleteIndex, 
 }
 
 // add indexes e as the next file in index.files, and returns an estimate of the bytes added.
-func (index *deleteIndex) add(e *entry, columns *columns) (size int) {
+func (index *deleteIndex) add(e *entry, columns *columns) (size int, err error) {
 	const perFileDelete, perEntry, perKey, perBound = 40, 160, 16, 32
 	d := &deleteEntry{id: index.files.count, sequence: e.sequence, isEquality: e.file.ContentType() == iceberg.EntryContentEqDeletes}
 	if d.isEquality {
@@ -104,12 +113,16 @@ func (index *deleteIndex) add(e *entry, columns *columns) (size int) {
 		}
 		if d.ranges = []valueRange{paths}; path != nil {
 			index.byPath = append(index.byPath, fileDelete{hashPath(*path), e.sequence, int32(d.id), table.IsDeletionVector(e.file)})
-			return perFileDelete
+			return perFileDelete, nil
 		}
 	}
 	partition := allPartitions
 	if !d.isEquality || !e.spec.isUnpartitioned() {
-		partition = e.spec.partitionKey(e.partition)
+		if partition, err = e.partitionKey(d.isEquality); err != nil {
+			return 0, err
+		}
+		group := deleteGroup{e.spec.id, d.isEquality}
+		index.newest[group] = max(index.newest[group], d.sequence)
 	}
 	index.byPartition[partition] = append(index.byPartition[partition], d)
 	size = perEntry + len(partition) + perKey*len(d.keys)
@@ -120,7 +133,7 @@ func (index *deleteIndex) add(e *entry, columns *columns) (size int) {
 			}
 		}
 	}
-	return size
+	return size, nil
 }
 
 // find returns the IDs of the delete files that apply to a data file.
@@ -129,8 +142,15 @@ func (index *deleteIndex) find(data *entry) ([]int, error) {
 		return nil, nil
 	}
 	found, hasVector, err := index.findByPath(data)
+	if err != nil {
+		return nil, err
+	}
+	partitions, err := index.partitionsOf(data, hasVector)
+	if err != nil {
+		return nil, err
+	}
 	onlyPath := rangeOfValue(filePathColumn.Type, data.file.FilePath())
-	for _, partition := range []string{data.spec.partitionKey(data.partition), allPartitions} {
+	for _, partition := range partitions {
 		for _, d := range index.byPartition[partition] {
 			if d.sequence < data.sequence {
 				break
@@ -142,6 +162,27 @@ func (index *deleteIndex) find(data *entry) ([]int, error) {
 		}
 	}
 	return found, cmp.Or(err, data.checkSequence())
+}
+
+// partitionsOf returns the keys in byPartition whose deletes may apply to a data file. The file's
+// partition values must be valid only if there are deletes to match them with.
+func (index *deleteIndex) partitionsOf(data *entry, hasVector bool) (partitions []string, _ error) {
+	for _, isEquality := range []bool{false, true} {
+		newest, exists := index.newest[deleteGroup{data.spec.id, isEquality}]
+		mayApply := newest > data.sequence
+		if !isEquality {
+			mayApply = newest >= data.sequence && !hasVector
+		}
+		if !exists || !mayApply {
+			continue
+		}
+		partition, err := data.partitionKey(isEquality)
+		if err != nil {
+			return nil, err
+		}
+		partitions = append(partitions, partition)
+	}
+	return append(slices.Compact(partitions), allPartitions), nil
 }
 
 // findByPath returns a data file's deletion vector, which supersedes all position deletes, or else

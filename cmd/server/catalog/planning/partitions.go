@@ -151,13 +151,24 @@ func (p *partitioning) evaluator(rangeOf func(position int) valueRange) evaluato
 	}
 }
 
-// partitionKey returns a string that identifies a partition.
-func (p *partitioning) partitionKey(values map[int]any) string {
-	text := strconv.AppendInt(nil, int64(p.id), 10)
-	for _, field := range p.fields {
-		value := values[field.FieldID]
-		if canonical, ok := canonicalValue(value, field.valueType); ok && value != nil {
-			value = canonical
+// partitionKey returns the string by which equality or position deletes are matched with e's
+// partition. It fails if a value is missing or invalid, because a missed match would bring back
+// deleted rows.
+func (e *entry) partitionKey(isEquality bool) (string, error) {
+	text := strconv.AppendInt(nil, int64(e.spec.id), 10)
+	for _, field := range e.spec.fields {
+		// Writers may lose a field's values once its source column is dropped. Position deletes
+		// name their data files, so matching them with more partitions is safe.
+		if field.Transform == (iceberg.VoidTransform{}) || field.valueType == nil && !isEquality {
+			continue
+		}
+		value, isValid := e.partition[field.FieldID]
+		if value != nil && field.valueType != nil {
+			value, isValid = canonicalValue(value, field.valueType)
+		}
+		if !isValid {
+			return "", unsupportedError("file %s has no valid value for partition field %q, which is needed to apply deletes",
+				e.file.FilePath(), field.Name)
 		}
 		if k, ok := keyOf(value); ok {
 			text = fmt.Appendf(text, " %q", k)
@@ -165,5 +176,5 @@ func (p *partitioning) partitionKey(values map[int]any) string {
 			text = fmt.Append(text, " ", value)
 		}
 	}
-	return string(text)
+	return string(text), nil
 }

@@ -59,7 +59,9 @@ func (r valueRange) overlaps(o valueRange) bool {
 // rangeOfSummary returns the range of a partition field in a manifest.
 func rangeOfSummary(t iceberg.Type, summary iceberg.FieldSummary) valueRange {
 	r := valueRange{null: summary.ContainsNull, nan: isFloat(t) && (summary.ContainsNaN == nil || *summary.ContainsNaN)}
-	r.other = summary.LowerBound != nil || summary.UpperBound != nil || !r.null && !r.nan
+	// Java omits the bounds only if all values are null or NaN, but DuckDB and ClickHouse always
+	// omit them for some types.
+	r.other = true
 	r.setBounds(t, summary.LowerBound, summary.UpperBound)
 	return r
 }
