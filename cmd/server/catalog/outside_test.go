@@ -1,6 +1,7 @@
 package catalog_test
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"strings"
@@ -88,7 +89,8 @@ func TestFilesOutsideAfterFailedRead(t *testing.T) {
 		content := files[file]
 		c.check(c.bucket.WriteFile(file, content[:len(content)-20]))
 		c.expect(200, "", "owner", "/owner/tables/t", "")
-		c.check(c.bucket.WriteFile(file, content))
+		// Other writers don't use Java's record names.
+		c.check(c.bucket.WriteFile(file, bytes.Replace(content, []byte(`"r508"`), []byte(`"item"`), 1)))
 		c.expect(200, "write", "owner", "/owner/tables/t", "")
 	}
 }

@@ -33,7 +33,7 @@ type manifestReader struct {
 func (r *manifestReader) readList(ctx context.Context, files iceio.IO, snapshot *table.Snapshot) (list []iceberg.ManifestFile, err error) {
 	if snapshot.ManifestList != "" {
 		limits := manifests.Limits{Size: manifests.MaxSize, Records: min(int64(r.maxManifests), manifests.MaxRecords), Retained: true}
-		err = r.decode(ctx, "manifest list", files, snapshot.ManifestList, limits, func(plain io.Reader) (err error) {
+		err = r.decode(ctx, "manifest list", files, snapshot.ManifestList, limits, func(plain *manifests.Reader) (err error) {
 			list, err = iceberg.ReadManifestList(plain)
 			return err
 		})
@@ -63,7 +63,7 @@ func (r *manifestReader) readManifests(ctx context.Context, all []manifest, visi
 func (r *manifestReader) readEntries(ctx context.Context, m manifest, files iceio.IO, visit func(manifest, iceberg.ManifestEntry) error) error {
 	defer r.memory.endLargeRead()
 	var visitErr error
-	err := r.decode(ctx, "manifest", files, m.FilePath(), manifests.Limits{Size: maxManifestSize, Records: manifests.MaxRecords}, func(plain io.Reader) error {
+	err := r.decode(ctx, "manifest", files, m.FilePath(), manifests.Limits{Size: maxManifestSize, Records: manifests.MaxRecords}, func(plain *manifests.Reader) error {
 		entries, err := snapshots.NewEntryReader(m.ManifestFile, plain)
 		if err != nil {
 			return err
@@ -86,7 +86,7 @@ func (r *manifestReader) readEntries(ctx context.Context, m manifest, files icei
 
 // decode calls parse with a file's decompressed content. If the file is corrupt or too large, the
 // error has kind [fault.Unsupported].
-func (r *manifestReader) decode(ctx context.Context, noun string, files iceio.IO, location string, limits manifests.Limits, parse func(io.Reader) error) (err error) {
+func (r *manifestReader) decode(ctx context.Context, noun string, files iceio.IO, location string, limits manifests.Limits, parse func(*manifests.Reader) error) (err error) {
 	file, err := files.Open(location)
 	if err != nil {
 		return err

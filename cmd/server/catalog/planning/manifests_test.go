@@ -97,6 +97,9 @@ func TestMaliciousManifests(t *testing.T) {
 func FuzzManifest(f *testing.F) {
 	f.Add(metadatatest.Manifest(f, partitionValue))
 	f.Add(metadatatest.ManifestList(f, manifestLocation, 1))
+	for _, form := range writerForms() {
+		f.Add(form.files(f)[manifestLocation])
+	}
 	f.Fuzz(func(t *testing.T, manifest []byte) {
 		_, err, _ := planAndPurge(t, metadatatest.ManifestList(t, manifestLocation, 1), manifest)
 		if err != nil && !fault.Is(err, fault.Unsupported) {
@@ -112,6 +115,9 @@ func FuzzManifestList(f *testing.F) {
 	}
 	f.Add(plain)
 	f.Add(metadatatest.Manifest(f, partitionValue))
+	for _, form := range writerForms() {
+		f.Add(form.files(f)[listLocation])
+	}
 	f.Fuzz(func(t *testing.T, list []byte) {
 		_, err, _ := planAndPurge(t, list, metadatatest.Manifest(t, partitionValue))
 		if err != nil && !fault.Is(err, fault.Unsupported) && !fault.Is(err, fault.NotFound) {

@@ -72,6 +72,7 @@ func TestCompressedManifestLists(t *testing.T) {
 	items := func(n int) []byte {
 		return append(binary.AppendVarint([]byte{0, 0, 0, 0, 0, 2}, int64(n)), make([]byte, n+1)...)
 	}
+	nullable := strings.Replace(summaries, `"long"`, `["long","null"]`, 1) // adds a zero to each record
 	zstandard := ocf.MustZstdCodec(nil, nil)
 	defer zstandard.Close()
 	for name, test := range map[string]struct{ content, message string }{
@@ -79,6 +80,7 @@ func TestCompressedManifestLists(t *testing.T) {
 		"long paths with zstd":        {avroFile(t, zstandard, path, longPath, 6000), "bytes when decoded"},
 		"many items in a record":      {avroFile(t, ocf.SnappyCodec(), summaries, items(30<<20), 1), "list items in a record"},
 		"many items in small records": {avroFile(t, zstandard, summaries, items(100_000), 1000), "bytes when decoded"},
+		"many converted items":        {avroFile(t, zstandard, nullable, append([]byte{0}, items(100_000)...), 1000), "bytes when decoded"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			attack{

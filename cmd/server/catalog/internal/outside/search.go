@@ -97,7 +97,7 @@ func (s *search) queueLists(ctx context.Context, lists []string) (found string, 
 	files := readahead.New(s.scope.Open(ctx), lists)
 	defer files.Close()
 	for _, location := range lists {
-		_, err := s.read(ctx, files, location, limits, func(plain io.Reader) error {
+		_, err := s.read(ctx, files, location, limits, func(plain *manifests.Reader) error {
 			list, err := iceberg.ReadManifestList(plain)
 			found = s.queue(list)
 			return err
@@ -148,7 +148,7 @@ func (s *search) inManifest(ctx context.Context, files iceio.IO, manifest iceber
 	// A search of another snapshot may have read this manifest in the meantime.
 	found, isKnown := s.lookup(manifest.FilePath())
 	limits := manifests.Limits{Size: manifests.MaxSize, Records: manifests.MaxRecords}
-	exists, err := s.read(ctx, files, manifest.FilePath(), limits, func(plain io.Reader) (err error) {
+	exists, err := s.read(ctx, files, manifest.FilePath(), limits, func(plain *manifests.Reader) (err error) {
 		if !isKnown {
 			found, err = s.inEntries(ctx, manifest, plain)
 		}
@@ -160,7 +160,7 @@ func (s *search) inManifest(ctx context.Context, files iceio.IO, manifest iceber
 	return found, err
 }
 
-func (s *search) inEntries(ctx context.Context, manifest iceberg.ManifestFile, plain io.Reader) (string, error) {
+func (s *search) inEntries(ctx context.Context, manifest iceberg.ManifestFile, plain *manifests.Reader) (string, error) {
 	entries, err := snapshots.NewEntryReader(manifest, plain)
 	if err != nil {
 		return "", err
@@ -184,7 +184,7 @@ func (s *search) inEntries(ctx context.Context, manifest iceberg.ManifestFile, p
 
 // read calls parse with a file's decompressed content. A file that is definitely missing can't lead
 // a client to other files, so it is an error only in an exhaustive search.
-func (s *search) read(ctx context.Context, files iceio.IO, location string, limits manifests.Limits, parse func(io.Reader) error) (exists bool, err error) {
+func (s *search) read(ctx context.Context, files iceio.IO, location string, limits manifests.Limits, parse func(*manifests.Reader) error) (exists bool, err error) {
 	isLarge := false
 	defer func() {
 		if value := recover(); value != nil { // iceberg-go panics on some corrupt files

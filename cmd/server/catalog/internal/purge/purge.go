@@ -105,7 +105,7 @@ func recoverFromDecoder(t *tables.Table, err *error) {
 func snapshotManifests(ctx context.Context, id int64, snapshot rawjson.Value, files iceio.IO) (found []iceberg.ManifestFile, _ error) {
 	if list := snapshots.ManifestList(snapshot); list != "" {
 		limits := manifests.Limits{Size: manifests.MaxSize, Records: maxManifests, Retained: true}
-		err := decode(ctx, files, list, limits, func(plain io.Reader) (err error) {
+		err := decode(ctx, files, list, limits, func(plain *manifests.Reader) (err error) {
 			found, err = iceberg.ReadManifestList(plain)
 			return err
 		})
@@ -117,7 +117,7 @@ func snapshotManifests(ctx context.Context, id int64, snapshot rawjson.Value, fi
 // decode calls parse with the decompressed content of an Avro file, which it streams block by
 // block. If the file needs a lot of memory, decode waits for room under the work limit, and may
 // call parse again.
-func decode(ctx context.Context, files iceio.IO, location string, limits manifests.Limits, parse func(plain io.Reader) error) error {
+func decode(ctx context.Context, files iceio.IO, location string, limits manifests.Limits, parse func(plain *manifests.Reader) error) error {
 	_, release, err := work.Hold(ctx, func(ctx context.Context) (struct{}, error) {
 		limits.BeforeLarge = func() error { return work.Reserve(ctx, largeFileWork) }
 		return struct{}{}, decodeOnce(files, location, limits, parse)
@@ -126,7 +126,7 @@ func decode(ctx context.Context, files iceio.IO, location string, limits manifes
 	return err
 }
 
-func decodeOnce(files iceio.IO, location string, limits manifests.Limits, parse func(plain io.Reader) error) error {
+func decodeOnce(files iceio.IO, location string, limits manifests.Limits, parse func(plain *manifests.Reader) error) error {
 	file, err := files.Open(location)
 	if err != nil {
 		return err
@@ -234,7 +234,7 @@ func (f *fileBatcher) processCollected() {
 // because their files exist as long as the snapshot does.
 func (f *fileBatcher) addListedFiles(ctx context.Context, manifest iceberg.ManifestFile, files iceio.IO) error {
 	limits := manifests.Limits{Size: manifests.MaxSize, Records: manifests.MaxRecords}
-	err := decode(ctx, files, manifest.FilePath(), limits, func(plain io.Reader) error {
+	err := decode(ctx, files, manifest.FilePath(), limits, func(plain *manifests.Reader) error {
 		entries, err := snapshots.NewEntryReader(manifest, plain)
 		if err != nil {
 			return err

@@ -1,27 +1,17 @@
 package snapshots
 
 import (
-	"bytes"
-	"encoding/binary"
-	"io"
-
 	"github.com/apache/iceberg-go"
+
+	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/manifests"
 )
 
 // NewEntryReader returns a reader for the entries of manifest, whose content is in file.
 //
-// ClickHouse omits the "content" key from the header, and iceberg-go rejects such files. Java
-// accepts them, because the manifest list has the same information. NewEntryReader therefore
-// prepends the list's value to the header, where the file's own value overrides it if present.
-func NewEntryReader(manifest iceberg.ManifestFile, file io.Reader) (*iceberg.ManifestReader, error) {
-	start := make([]byte, len("Obj\x01"))
-	if _, err := io.ReadFull(file, start); err != nil {
-		return nil, err
-	}
-	start = binary.AppendVarint(start, 1) // an Avro map block with one pair
-	for _, text := range []string{"content", manifest.ManifestContent().String()} {
-		start = binary.AppendVarint(start, int64(len(text)))
-		start = append(start, text...)
-	}
-	return iceberg.NewManifestReader(manifest, io.MultiReader(bytes.NewReader(start), file))
+// As in Java, the manifest list decides whether a manifest holds data or deletes. iceberg-go also
+// wants that in the header, but ClickHouse omits it, and DuckDB before 1.5.5 always writes "data".
+// An entry that contradicts the list is still an error.
+func NewEntryReader(manifest iceberg.ManifestFile, file *manifests.Reader) (*iceberg.ManifestReader, error) {
+	file.SetContent(manifest.ManifestContent().String())
+	return iceberg.NewManifestReader(manifest, file)
 }

@@ -7,9 +7,10 @@ import (
 	"github.com/apache/iceberg-go"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/snapshots"
+	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/manifests"
 )
 
-func TestManifestWithoutContentInItsHeader(t *testing.T) {
+func TestListDecidesContent(t *testing.T) {
 	t.Parallel()
 	const path = "s3://lake/t/data/1.parquet"
 	data, err := iceberg.NewDataFileBuilder(*iceberg.UnpartitionedSpec, iceberg.EntryContentData, path, iceberg.ParquetFile, nil, nil, nil, 1, 1)
@@ -24,19 +25,19 @@ func TestManifestWithoutContentInItsHeader(t *testing.T) {
 	listed := func(content iceberg.ManifestContent) iceberg.ManifestFile {
 		return iceberg.NewManifestFile(2, "m.avro", 0, 0, 1).Content(content).SequenceNum(1, 1).Build()
 	}
-	withoutKey := bytes.Replace(file.Bytes(), []byte("content\x08data"), []byte("comment\x08data"), 1)
-	for _, content := range []iceberg.ManifestContent{iceberg.ManifestContentData, iceberg.ManifestContentDeletes} {
-		reader, err := snapshots.NewEntryReader(listed(content), bytes.NewReader(withoutKey))
-		if err != nil {
-			t.Fatalf("NewEntryReader for content %v: %v", content, err)
-		}
-		if content == iceberg.ManifestContentData {
-			if entry, err := reader.ReadEntry(); err != nil || entry.DataFile().FilePath() != path {
-				t.Errorf("ReadEntry = %v, %v, want the entry for %s", entry, err, path)
+	for _, header := range []string{"content\x08data", "comment\x08data", "content\x0edeletes"} {
+		changed := bytes.Replace(file.Bytes(), []byte("content\x08data"), []byte(header), 1)
+		for _, content := range []iceberg.ManifestContent{iceberg.ManifestContentData, iceberg.ManifestContentDeletes} {
+			plain := manifests.NewReader(bytes.NewReader(changed), manifests.Limits{Size: manifests.MaxSize, Records: 1})
+			t.Cleanup(plain.Close)
+			reader, err := snapshots.NewEntryReader(listed(content), plain)
+			if err != nil {
+				t.Fatalf("NewEntryReader for %v with %q: %v", content, header, err)
+			}
+			entry, err := reader.ReadEntry()
+			if (err == nil) != (content == iceberg.ManifestContentData) || err == nil && entry.DataFile().FilePath() != path {
+				t.Errorf("ReadEntry for %v with %q = %v, %v, want %s for data and an error for deletes", content, header, entry, err, path)
 			}
 		}
-	}
-	if _, err := snapshots.NewEntryReader(listed(iceberg.ManifestContentDeletes), &file); err == nil {
-		t.Error("a header that contradicts the manifest list was accepted")
 	}
 }

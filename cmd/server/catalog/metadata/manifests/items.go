@@ -1,7 +1,6 @@
 package manifests
 
 import (
-	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -9,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/twmb/avro"
-	"github.com/twmb/avro/ocf"
 )
 
 const (
@@ -34,20 +32,21 @@ type itemCounter struct {
 	root *avro.SchemaNode
 	// named holds the record, enum and fixed types, by unqualified name.
 	named map[string]*avro.SchemaNode
+	// converter is nil unless the blocks are being re-encoded.
+	converter *converter
 
 	rest         []byte
 	items, steps int64
 	err          error
 }
 
-// newItemCounter returns a counter for the blocks that follow the given file header.
-func newItemCounter(header []byte) (*itemCounter, error) {
-	decoder, err := ocf.NewReader(bytes.NewReader(header))
+// newItemCounter returns a counter for the blocks of one file with the given schema.
+func newItemCounter(schema []byte) (*itemCounter, error) {
+	parsed, err := avro.Parse(string(schema))
 	if err != nil {
 		return nil, err
 	}
-	defer decoder.Close()
-	c := &itemCounter{root: decoder.Schema().Root(), named: map[string]*avro.SchemaNode{}}
+	c := &itemCounter{root: parsed.Root(), named: map[string]*avro.SchemaNode{}, steps: maxItems}
 	c.addNames(c.root)
 	return c, c.err
 }
@@ -83,7 +82,8 @@ func (c *itemCounter) addNames(node *avro.SchemaNode) {
 
 // count returns the total number of items in a block, and the most in any one record.
 func (c *itemCounter) count(block []byte) (all, largest int64, _ error) {
-	c.rest, c.steps, c.err = block, stepsPerByte*int64(len(block))+maxItems, nil
+	c.rest = block
+	c.steps += stepsPerByte * int64(len(block))
 	for len(c.rest) > 0 && c.err == nil {
 		c.items = 0
 		c.skip(c.root, 0)
@@ -121,11 +121,7 @@ func (c *itemCounter) skip(node *avro.SchemaNode, depth int) {
 	case "array", "map":
 		c.skipItems(node, depth+1)
 	case "union":
-		if branch := c.readLong(); branch >= 0 && branch < int64(len(node.Branches)) {
-			c.skip(&node.Branches[branch], depth+1)
-		} else {
-			c.fail(errBroken)
-		}
+		c.skipUnion(node, depth+1)
 	default:
 		if named := c.named[withoutNamespace(node.Type)]; named != nil {
 			c.skip(named, depth+1)
@@ -135,9 +131,27 @@ func (c *itemCounter) skip(node *avro.SchemaNode, depth int) {
 	}
 }
 
+func (c *itemCounter) skipUnion(node *avro.SchemaNode, depth int) {
+	start := c.rest
+	branch := c.readLong()
+	if branch < 0 || branch >= int64(len(node.Branches)) {
+		c.fail(errBroken)
+		return
+	}
+	if c.converter != nil {
+		c.fail(c.converter.removeIndex(node, branch, start))
+	}
+	c.skip(&node.Branches[branch], depth)
+}
+
 // skipItems moves past an array or a map.
 func (c *itemCounter) skipItems(node *avro.SchemaNode, depth int) {
-	for count := c.readLong(); count != 0 && c.err == nil; count = c.readLong() {
+	for c.err == nil {
+		start := c.rest
+		count := c.readLong()
+		if count == 0 {
+			return
+		}
 		hasSize, restAfterItems := count < 0, int64(0)
 		if hasSize {
 			size := c.readLong()
@@ -146,6 +160,9 @@ func (c *itemCounter) skipItems(node *avro.SchemaNode, depth int) {
 		if count < 0 || count > maxItems-c.items {
 			c.fail(&LimitError{maxItems, "list items in a record"})
 			return
+		}
+		if hasSize && c.converter != nil { // the items may shrink, so omit their size
+			c.converter.replace(start, binary.AppendVarint(nil, count))
 		}
 		for c.items += count; count > 0 && c.err == nil; count-- {
 			if node.Type == "map" {

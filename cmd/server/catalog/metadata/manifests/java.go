@@ -32,7 +32,7 @@ func withFixedAsBytes(metadata map[string][]byte, sync []byte, text net.Buffers,
 	schema, corrected := metadata["avro.schema"], maps.Clone(metadata)
 	corrected["avro.schema"] = javaFixedField.ReplaceAll(schema, []byte(`"name":"$1","type":["null","bytes"]`))
 	header := appendHeader(nil, corrected, sync)
-	counter, err := newItemCounter(header)
+	counter, err := newItemCounter(corrected["avro.schema"])
 	for i := 0; i < len(blocks) && err == nil; i++ {
 		_, _, err = counter.count(blocks[i])
 	}

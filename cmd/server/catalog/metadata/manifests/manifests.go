@@ -91,7 +91,8 @@ var (
 )
 
 // Unpack returns the uncompressed form of an Avro file, and its record count. It corrects the
-// schema where other Iceberg libraries deviate from the Avro spec.
+// names and nullable required fields that Java accepts but iceberg-go doesn't, and fails if a
+// required field is null.
 func Unpack(content []byte) (plain []byte, records int64, err error) {
 	r := NewReader(bytes.NewReader(content), Limits{Size: MaxSize, Records: MaxRecords})
 	defer r.Close()

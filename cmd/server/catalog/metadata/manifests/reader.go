@@ -48,8 +48,12 @@ type Reader struct {
 	codecName string
 	codec     ocf.Codec
 	sync      []byte
-	// header is the output's header. It is nil while the schema still depends on the records.
-	header []byte
+	// schema is the output's schema. It is nil while it still depends on the records.
+	schema []byte
+	// metadata holds the output's header until the first call to Read.
+	metadata map[string][]byte
+	// converter is nil if the records already match the output's schema.
+	converter *converter
 	// counter is nil until a block needs it. itemBytes is the estimated memory of the items that
 	// the caller has retained.
 	counter   *itemCounter
@@ -81,16 +85,28 @@ func NewReader(in io.Reader, limits Limits) *Reader {
 			metadata = withFixedAsBytes(metadata, r.sync, r.ready, blocks)
 		}
 	}
-	r.header = appendHeader(nil, metadata, r.sync)
-	r.ready = append(net.Buffers{r.header}, r.ready...)
+	r.metadata = metadata
+	r.schema = metadata["avro.schema"]
 	for _, block := range blocks {
 		r.countItems(block)
 	}
 	return r
 }
 
+// SetContent sets the "content" key in a manifest's header to "data" or "deletes". It has no effect
+// after the first call to [Reader.Read].
+func (r *Reader) SetContent(content string) {
+	if r.metadata != nil {
+		r.metadata["content"] = []byte(content)
+	}
+}
+
 // Read implements [io.Reader].
 func (r *Reader) Read(p []byte) (int, error) {
+	if r.metadata != nil {
+		r.ready = append(net.Buffers{appendHeader(nil, r.metadata, r.sync)}, r.ready...)
+		r.metadata = nil
+	}
 	for len(r.ready) == 0 && !r.hasEnded && r.err == nil {
 		r.countItems(r.readBlock())
 	}
@@ -148,8 +164,10 @@ func (r *Reader) readHeader() map[string][]byte {
 		r.fail(&LimitError{maxHeaderJSON, "bytes in its schema or partition spec"})
 		return nil
 	}
-	metadata["avro.schema"] = withASCIINames(metadata["avro.schema"])
-	r.fail(checkSchema(metadata["avro.schema"]))
+	schema, converter, err := correctSchema(withASCIINames(metadata["avro.schema"]), string(metadata["format-version"]))
+	r.fail(err)
+	metadata["avro.schema"] = schema
+	r.converter = converter
 	r.codecName = string(metadata["avro.codec"])
 	r.resetCodec()
 	metadata["avro.codec"] = []byte("null")
@@ -184,8 +202,13 @@ func (r *Reader) readBlock() []byte {
 	if r.size += int64(len(block)); r.size > r.limits.Size {
 		r.fail(&LimitError{r.limits.Size, "bytes"})
 	}
-	if r.limits.Retained || r.header == nil {
+	if r.limits.Retained || r.schema == nil {
 		r.retain()
+	}
+	if r.converter != nil && r.err == nil {
+		var err error
+		block, err = r.converter.convert(block)
+		r.fail(err)
 	}
 	if count > 0 || len(block) > 0 {
 		r.ready = append(r.ready, binary.AppendVarint(binary.AppendVarint(nil, count), int64(len(block))), block, r.sync)
@@ -200,7 +223,7 @@ func (r *Reader) countItems(block []byte) {
 	}
 	if r.counter == nil {
 		var err error
-		if r.counter, err = newItemCounter(r.header); err != nil {
+		if r.counter, err = newItemCounter(r.schema); err != nil {
 			r.fail(err)
 			return
 		}

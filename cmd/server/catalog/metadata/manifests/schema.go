@@ -1,9 +1,9 @@
 package manifests
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 )
@@ -11,13 +11,40 @@ import (
 // maxDigits is the maximum decimal precision in the table spec.
 const maxDigits = 38
 
+// object is a type or a record field in a schema's JSON. The Avro library's types can't replace it,
+// because the library rejects the schemas that need correcting.
+type object = map[string]any
+
+func nameOf(node object) string {
+	name, _ := node["name"].(string)
+	return name
+}
+
+func fieldsOf(record object) iter.Seq[object] {
+	return func(yield func(object) bool) {
+		fields, _ := record["fields"].([]any)
+		for _, field := range fields {
+			if field, ok := field.(object); ok && !yield(field) {
+				return
+			}
+		}
+	}
+}
+
+func hasField(record object, name string) bool {
+	for field := range fieldsOf(record) {
+		if nameOf(field) == name {
+			return true
+		}
+	}
+	return false
+}
+
+func isList(root object) bool { return hasField(root, "manifest_path") }
+
 // checkSchema rejects an Avro schema under which a few bytes could take excessive time or memory to
 // decode. The table spec allows no such schema.
-func checkSchema(schema []byte) error {
-	var decoded any
-	if err := json.Unmarshal(schema, &decoded); err != nil {
-		return errBroken
-	}
+func checkSchema(decoded any) error {
 	s := schemaSummary{records: map[string]bool{}}
 	s.add(decoded, maxDepth)
 	switch {
@@ -50,17 +77,17 @@ func (s *schemaSummary) add(node any, levels int) {
 		for _, element := range node {
 			s.add(element, levels)
 		}
-	case map[string]any:
+	case object:
 		s.addObject(node, levels)
 	}
 }
 
-func (s *schemaSummary) addObject(node map[string]any, levels int) {
+func (s *schemaSummary) addObject(node object, levels int) {
 	precision, _ := node["precision"].(float64)
 	scale, _ := node["scale"].(float64)
 	s.hasLongDecimal = s.hasLongDecimal || max(precision, scale) > maxDigits
 
-	name, _ := node["name"].(string)
+	name := nameOf(node)
 	// iceberg-go decodes whatever this field contains, allocating a Go map per record.
 	if strings.EqualFold(name, "partition") {
 		levels = min(levels, 1)

@@ -1,10 +1,13 @@
 package manifests_test
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/twmb/avro/ocf"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/manifests"
 )
@@ -44,12 +47,35 @@ func TestZeroByteValuesAreLimited(t *testing.T) {
 			withPartition(record("r102", `{"type":"array","items":`+nulls+`}`), "\x80\x40"+strings.Repeat("\x80\x40\x00", 4096)+"\x00"),
 			"non-primitive",
 		},
-		"a map of records":    {withPartition(`{"type":"map","values":`+record("r", `"null"`)+`}`, "\x00"), "non-primitive"},
-		"records that double": {withPartition(`"null"},{"name":"other","type":`+doubled, ""), "twice"},
+		"too many converted items": {withPartition(`["null",`+record("r102")+`]},{"name":"other","type":`+nulls, "\x00\x82\x89\x7a\x00"), "list items"},
+		"a map of records":         {withPartition(`{"type":"map","values":`+record("r", `"null"`)+`}`, "\x00"), "non-primitive"},
+		"records that double":      {withPartition(`"null"},{"name":"other","type":`+doubled, ""), "twice"},
 	} {
 		_, _, err := manifests.Unpack(c.file)
 		if (err == nil) != (c.message == "") || !strings.Contains(fmt.Sprint(err), c.message) {
 			t.Errorf("%s: got error %v, want %q (empty for none)", name, err, c.message)
+		}
+	}
+}
+
+func TestOnlyOtherFormsAreCorrected(t *testing.T) {
+	t.Parallel()
+	offsets := func(items string) string {
+		return record("r102") + `},{"name":"split_offsets","type":{"type":"array","items":` + items + `}`
+	}
+	const fixed = `{"type":"fixed","name":"long","size":1}`
+	for name, c := range map[string]struct{ partition, content, wantSchema, wantBlock string }{
+		"Java's form":              {offsets(`"long"`), "\x03\x04ab\x00", offsets(`"long"`), "\x0a\x03\x04ab\x00"},
+		"items with a size":        {offsets(`["null","long"]`), "\x03\x08\x02a\x02b\x00", `"items":"long"`, "\x08\x04ab\x00"},
+		"a partition of type null": {`"null"`, "", `"type":"null"`, "\x00"},
+		"a reserved name, twice":   {record("r102", fixed, fixed, `"long"`), "abc", `{"name":"f2","type":"long"}`, "\x06abc"},
+	} {
+		plain, _, err := manifests.Unpack(withPartition(c.partition, c.content))
+		if err == nil {
+			_, err = ocf.NewReader(bytes.NewReader(plain))
+		}
+		if err != nil || !bytes.Contains(plain, []byte(c.wantSchema)) || !bytes.HasSuffix(plain, []byte(c.wantBlock+"0123456789abcdef")) {
+			t.Errorf("%s: Unpack = %q, %v, want %s in the schema and the block %q", name, plain, err, c.wantSchema, c.wantBlock)
 		}
 	}
 }
