@@ -1,6 +1,7 @@
 package repair
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 
@@ -31,12 +32,13 @@ func (m tagMapper) markListedParents(union, before *document.Node) {
 	}
 	parents := document.NewObject()
 	for value, target := range union.At("discriminator", "mapping").Members() {
-		subtype := m.mappedSchema(target)
+		selected := m.mappedSchema(target)
+		subtype := cmp.Or(m.ownerOfInferredValue(union, value), selected)
 		previous := m.mappedSchema(before.Get(value))
 		indexes := document.NewArray()
 		for _, parent := range m.withParents(append(variants(subtype), subtype)...) {
 			i := slices.Index(listed, parent)
-			if i < 0 || parent == subtype {
+			if i < 0 || parent == selected {
 				continue
 			}
 			hasValue := parent == previous || parent.At("discriminator", "mapping").Has(value)
@@ -44,12 +46,26 @@ func (m tagMapper) markListedParents(union, before *document.Node) {
 			if hasValue || slices.Contains(m.withParents(subtype), parent) {
 				indexes.Items = append(indexes.Items, &document.Node{Kind: document.Number, Text: strconv.Itoa(i)})
 			}
-			if hasValue && subtype != previous {
+			if hasValue && selected != previous || slices.Contains(m.withParents(parent), selected) {
 				union.Set(extension.Parents, parents)
 			}
 		}
 		parents.Set(value, indexes)
 	}
+}
+
+// ownerOfInferredValue returns the subtype to which a listed parent maps a value that still selects
+// that parent, or nil. Programs rely on that dispatch, but the subtype must accept its value too, or
+// FromX would overwrite it.
+func (m tagMapper) ownerOfInferredValue(union *document.Node, value string) *document.Node {
+	isValue := func(entry document.Field) bool { return entry.Name == value }
+	for _, variant := range variants(union) {
+		target := m.original.Resolve(variant).At("discriminator", "mapping", value)
+		if target != nil && slices.ContainsFunc(inferredEntries(union.At("discriminator", "mapping"), variant), isValue) {
+			return m.mappedSchema(target)
+		}
+	}
+	return nil
 }
 
 // mappedSchema returns the schema in the original spec that a mapping's target names, or nil.

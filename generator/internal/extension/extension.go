@@ -22,8 +22,8 @@ const (
 	Mapping = "x-onceberg-mapping"
 	// Literals is an object whose keys are the discriminator values that are numbers or booleans.
 	Literals = "x-onceberg-literals"
-	// Parents maps each discriminator value to the indexes of the variants that its own variant
-	// extends, nearest first.
+	// Parents maps each discriminator value to the indexes of the variants that accept it besides
+	// the one that it selects, most specific first. These are normally that variant's parents.
 	Parents = "x-onceberg-parents"
 )
 

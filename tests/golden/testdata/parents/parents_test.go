@@ -51,6 +51,17 @@ func TestNearestFunctionWins(t *testing.T) {
 	}
 }
 
+// The last value in the parent's enum still selects the parent, although it belongs to a subtype.
+func TestSubtypeKeepsValueThatSelectsParent(t *testing.T) {
+	const text = `{"kind":"call","number":"1"}`
+	var alert Alert
+	var call Call
+	var channel Channel
+	wantJSON(t, alert.FromCall(parse[Call](t, text)), &alert, text)
+	wantJSON(t, alert.Visit(AlertFuncs{Call: keep(&call)}), &call, text)
+	wantJSON(t, alert.Visit(AlertFuncs{Call: reject[Call], Channel: keep(&channel)}), &channel, text)
+}
+
 func TestNameInParentEnum(t *testing.T) {
 	var pet Pet
 	var cat Cat

@@ -16,6 +16,7 @@ components:
         last: {$ref: "#/components/schemas/Last"}
         first: {$ref: "#/components/schemas/First"}
         nested: {$ref: "#/components/schemas/Nested"}
+        alert: {$ref: "#/components/schemas/Alert"}
         pet: {$ref: "#/components/schemas/Pet"}
     Last:
       anyOf:
@@ -42,6 +43,15 @@ components:
     Visa: {allOf: [{$ref: "#/components/schemas/Card"}, {properties: {bank: {type: string}}}]}
     Cash: {allOf: [{$ref: "#/components/schemas/Method"}, {properties: {till: {type: string}}}]}
     Voucher: {allOf: [{$ref: "#/components/schemas/Method"}, {properties: {code: {type: string}}}]}
+    Alert:
+      oneOf: [{$ref: "#/components/schemas/Mail"}, {$ref: "#/components/schemas/Call"}, {$ref: "#/components/schemas/Channel"}]
+      discriminator: {propertyName: kind}
+    Channel:
+      required: [kind]
+      properties: {kind: {type: string, enum: [mail, call]}}
+      discriminator: {propertyName: kind, mapping: {mail: Mail, call: Call}}
+    Mail: {allOf: [{$ref: "#/components/schemas/Channel"}, {properties: {address: {type: string}}}]}
+    Call: {allOf: [{$ref: "#/components/schemas/Channel"}, {properties: {number: {type: string}}}]}
     Pet:
       anyOf: [{$ref: "#/components/schemas/Cat"}, {$ref: "#/components/schemas/Animal"}]
       discriminator: {propertyName: kind}
