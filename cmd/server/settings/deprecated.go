@@ -33,6 +33,9 @@ func (s *Settings) Warnings() []string {
 			warnings = append(warnings, key.Name+" (set by "+origin+") is deprecated; "+key.About)
 		}
 	}
+	for _, name := range s.repeatedFlags { // the values may be secrets
+		warnings = append(warnings, "--"+name+" is repeated, and only the last one applies; pass it once and separate the values with commas")
+	}
 	if s.Auth.RulesFile != "" && s.Auth.Type == AuthNone {
 		warnings = append(warnings, `auth.rules-file is set without auth.type: requests have no principal, `+
 			`so only rules for the principal "*" apply, and they apply to everyone; set auth.type to tokens or oidc`)

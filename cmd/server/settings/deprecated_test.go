@@ -22,6 +22,12 @@ func TestDeprecatedSettingsAndWarnings(t *testing.T) {
 		{"--max-request-body=5 --limits.body=3", "", 3, 5, "use limits.body"},
 		{"--max-request-body=5", "ONCEBERG_LIMITS_BODY=3", 5, 5, "--max-request-body"},
 		{"", "ONCEBERG_IDEMPOTENCY_WHEN_FULL=evict", 1 << 20, 16 << 20, "nothing is evicted"},
+		{"--catalog.io=s3.region=hidden --catalog.io=s3.region=hidden2", "", 1 << 20, 16 << 20, "--catalog.io is repeated"},
+		{"--catalog.locations=/hidden --catalog.locations=/last", "", 1 << 20, 16 << 20, "separate the values with commas"},
+		{"--catalog.warehouses=hidden --catalog.warehouses=", "", 1 << 20, 16 << 20, "--catalog.warehouses is repeated"},
+		{"--allowed-hosts=a --allowed-hosts=b", "", 1 << 20, 16 << 20, "--allowed-hosts is repeated"},
+		{"--auth.oidc.audiences=a --auth.oidc.audiences=", "", 1 << 20, 16 << 20, "--auth.oidc.audiences is repeated"},
+		{"--allowed-hosts=a,b --log.level=warn --log.level=info", "ONCEBERG_ALLOWED_HOSTS=c", 1 << 20, 16 << 20, ""},
 		{"--auth.rules-file=rules.yaml", "", 1 << 20, 16 << 20, "without auth.type"},
 		{"--auth.type=tokens --auth.clients-file=clients", "", 1 << 20, 16 << 20, "without auth.token-key-file"},
 		{"--auth.type=tokens --auth.clients-file=clients --auth.token-key-file=key", "", 1 << 20, 16 << 20, ""},
@@ -39,6 +45,12 @@ func TestDeprecatedSettingsAndWarnings(t *testing.T) {
 		if s.Limits.Body != test.body || s.Limits.LargeBody != test.largeBody ||
 			!strings.Contains(warnings, test.warning) || (warnings == "") != (test.warning == "") {
 			t.Errorf("%+v: got limits %+v and warnings %q, want those of the test case", test, s.Limits, warnings)
+		}
+		if strings.Contains(warnings, "hidden") {
+			t.Errorf("%s: the warnings show a value: %s", test.flags, warnings)
+		}
+		if got := strings.Join(s.Catalog.Locations, ","); strings.HasSuffix(test.flags, "=/last") && got != "/last" {
+			t.Errorf("%s: got the locations %s, want /last", test.flags, got)
 		}
 		if help := flags.FlagUsages(); strings.Contains(help, "max-request-body") || strings.Contains(help, "when-full") {
 			t.Fatal("the help shows a deprecated flag")

@@ -39,7 +39,7 @@ func Load(from Sources) (*Settings, error) {
 	workingDir, err := os.Getwd()
 	problems := []error{fileErr, environErr, err}
 
-	s := &Settings{origins: map[string]string{}}
+	s := &Settings{origins: map[string]string{}, repeatedFlags: repeatedListFlags(from.Flags)}
 	keys := s.bindKeys()
 	defaults := sourceTexts{}
 	for _, key := range keys {
@@ -126,13 +126,16 @@ func findKey(matches func(Key) bool) (Key, bool) {
 func AddFlags(flags *pflag.FlagSet) {
 	for _, key := range Keys() {
 		usage, kind := key.About, key.ValueFormat()
+		var isList bool
 		switch key.value.(type) {
+		case listValue, joinedListValue, mapValue:
+			isList = true
 		case choiceValue:
 			usage, kind = usage+" ("+kind+")", "word"
 		case boolValue:
 			kind = "bool"
 		}
-		f := flags.VarPF(&flagText{key.Default, kind}, key.Name, "", usage)
+		f := flags.VarPF(&flagText{text: key.Default, kind: kind, isList: isList}, key.Name, "", usage)
 		if kind == "bool" {
 			f.NoOptDefVal = "true"
 		}
@@ -143,11 +146,20 @@ func AddFlags(flags *pflag.FlagSet) {
 }
 
 // flagText stores a flag's unparsed value for Load to validate.
-type flagText struct{ text, kind string }
+type flagText struct {
+	text, kind string
+	isList     bool // takes comma-separated names or pairs
+	uses       int
+}
 
-func (f *flagText) Set(s string) error { f.text = s; return nil }
-func (f *flagText) String() string     { return f.text }
-func (f *flagText) Type() string       { return f.kind }
+func (f *flagText) Set(s string) error {
+	f.text = s
+	f.uses++
+	return nil
+}
+
+func (f *flagText) String() string { return f.text }
+func (f *flagText) Type() string   { return f.kind }
 
 // readFlags returns the settings that were given on the command line.
 func readFlags(flags *pflag.FlagSet) sourceTexts {
@@ -156,4 +168,18 @@ func readFlags(flags *pflag.FlagSet) sourceTexts {
 		flags.Visit(func(f *pflag.Flag) { l[f.Name] = sourceText{f.Value.String(), "--" + f.Name} })
 	}
 	return l
+}
+
+// repeatedListFlags returns the names of the list and map flags that were given more than once.
+func repeatedListFlags(flags *pflag.FlagSet) (names []string) {
+	if flags == nil {
+		return nil
+	}
+	flags.Visit(func(f *pflag.Flag) {
+		value, ok := f.Value.(*flagText)
+		if ok && value.isList && value.uses > 1 {
+			names = append(names, f.Name)
+		}
+	})
+	return names
 }

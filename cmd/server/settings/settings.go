@@ -43,8 +43,9 @@ type Settings struct {
 	Idempotency Idempotency
 	Storage     Storage
 
-	advertise bool              // idempotency.advertise
-	origins   map[string]string // the file, variable or flag that set each key
+	advertise     bool              // idempotency.advertise
+	origins       map[string]string // the file, variable or flag that set each key
+	repeatedFlags []string          // list and map flags whose earlier values were discarded
 }
 
 // AdvertisesKeys reports whether the server asks clients to send keys (idempotency.advertise).
