@@ -43,3 +43,22 @@ func TestRejectedChecksumSuggestsCompatMode(t *testing.T) {
 		}
 	}
 }
+
+// S3 can fail an upload after it has sent the status line.
+func TestErrorInside200FailsWrite(t *testing.T) {
+	t.Setenv("AWS_MAX_ATTEMPTS", "1")
+	store := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method != http.MethodPut {
+			http.Error(w, "<Error><Code>NoSuchKey</Code></Error>", http.StatusNotFound)
+			return
+		}
+		fmt.Fprint(w, "<Error><Code>InternalError</Code></Error>")
+	}))
+	defer store.Close()
+	err := files.NewStore(map[string]string{
+		"s3.endpoint": store.URL, "s3.region": "us-east-1", "s3.access-key-id": "dummy", "s3.secret-access-key": "dummy",
+	}).Write(t.Context(), "s3://lake/t/x.metadata.json", []byte(text))
+	if !fault.Is(err, fault.Unavailable) {
+		t.Errorf("Write() = %v, want Unavailable", err)
+	}
+}
