@@ -137,6 +137,7 @@ type Result struct {
 	Duration  time.Duration `json:"duration_ns"`
 	// Commands are POSIX shell lines that reproduce the requests with curl, without credentials.
 	// Comments give each response's status and, for the incorrect response, what was expected.
+	// Reports other than JSON quote each comment, so that the lines can be pasted into zsh.
 	Commands []string `json:"commands,omitempty"`
 	// Harm is set if the case fails.
 	Harm Harm `json:"harm,omitempty"`

@@ -32,16 +32,17 @@ func (r *Report) adjustReproduction(result *render.Result, needsLoad bool) {
 	switch {
 	case needsLoad, slices.Contains(unscriptedCases, result.Case):
 		result.NeedsConform = true
-		result.Commands = []string{rerun}
+		result.Commands = []string{rerun + " # add this run's other options"}
 	case slices.Contains(result.Commands, "wait"):
-		hint = "# If the requests don't overlap, run: " + rerun
+		hint = "# If the requests don't overlap, the script may pass."
 	case cause == runner.ReleasedKey, cause == runner.Stored503:
-		hint = "# If the first attempt succeeds, its 5xx is intermittent. Run: " + rerun
+		hint = "# If the first attempt succeeds, its 5xx is intermittent."
 	case mayBeEvicted:
-		hint = "# If the retry is replayed, other cases' keys evicted this one. Run: " + rerun
+		hint = "# If the retry is replayed, other cases' keys evicted this one."
 	}
 	if hint != "" {
 		result.MayPass = true
+		hint += " With this run's other options, run: " + rerun
 		result.Commands = append(slices.Clone(result.Commands), hint)
 	}
 }
@@ -57,5 +58,5 @@ func (r *Report) command(only ...string) string {
 		urls = []string{r.Server}
 	}
 	words = append(words, rest.Map(urls, rest.Quote)...)
-	return strings.Join(words, " ") + " # add this run's other options"
+	return strings.Join(words, " ")
 }

@@ -72,3 +72,23 @@ func TestBaselineEncodings(t *testing.T) {
 		}
 	}
 }
+
+// An interactive zsh would evaluate a comment, so printed scripts quote theirs.
+func TestPrintedScriptsHaveNoComments(t *testing.T) {
+	t.Parallel()
+	for command, want := range map[string]string{
+		`curl 'a # b' "$(x "y")" # 200`: `curl 'a # b' "$(x "y")"; : "200"`,
+		`curl 'it'\''s # b' & # 200`:    `curl 'it'\''s # b' & : "200"`,
+		`curl a # 200 <- '$(b)' # !c`:   `curl a; : '200 <- '\''$(b)'\'' # !c'`,
+		`# If it's slow: conform 'a/*'`: `: "If it's slow: conform 'a/*'"`,
+		`grep ' # ' file`:               `grep ' # ' file`,
+	} {
+		r := exampleReport()
+		for i := range r.Results {
+			r.Results[i].Commands = []string{command}
+		}
+		if text := string(written(t, r.WriteShortText)); !strings.Contains(text, "    "+want+"\n") {
+			t.Errorf("the report lacks %s:\n%s", want, text)
+		}
+	}
+}

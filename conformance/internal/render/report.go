@@ -7,10 +7,12 @@ package render
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/onceberg/onceberg/conformance/internal/rest"
 	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
@@ -125,9 +127,30 @@ func (r Result) Details() string {
 func (r Result) Script(indent string) string {
 	var text strings.Builder
 	for _, command := range r.Commands {
-		text.WriteString(indent + Plain(command) + "\n")
+		text.WriteString(indent + quoteComment(Plain(command)) + "\n")
 	}
 	return text.String()
+}
+
+// commentedCommand splits a shell line at its first unquoted #.
+var commentedCommand = regexp.MustCompile(`^((?:\\.|'[^']*'|"(?:\\.|[^"\\])*"|[^\\'"#])*?) ?# (.*)$`)
+
+// quoteComment turns a line's comment into an argument of the no-op command ":". An interactive zsh
+// doesn't recognize comments, and would evaluate their text, which may come from the server.
+func quoteComment(line string) string {
+	match := commentedCommand.FindStringSubmatch(line)
+	if match == nil {
+		return line
+	}
+	command, comment := match[1], match[2]
+	if command != "" && !strings.HasSuffix(command, "&") {
+		command += ";"
+	}
+	quoted := `"` + comment + `"` // keeps a suggested command's single quotes intact
+	if strings.ContainsAny(comment, "\"$`\\!") {
+		quoted = rest.Quote(comment)
+	}
+	return strings.TrimSpace(command + " : " + quoted)
 }
 
 // Label returns the level and the harm, such as "must, lost data".

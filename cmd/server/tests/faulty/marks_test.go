@@ -10,7 +10,7 @@ import (
 	"github.com/onceberg/onceberg/conformance"
 )
 
-var markedCommand = regexp.MustCompile(`.* # \d+ <- WRONG, expected: .+`)
+var markedCommand = regexp.MustCompile(`.* (?:# |: ["'])\d+ <- WRONG, expected: .+`)
 
 // expectMark returns the command whose response is marked as wrong. A failure must have exactly
 // one.
@@ -80,7 +80,7 @@ func TestSameErrorsAreGrouped(t *testing.T) {
 	report := runSuite(t, &Fault{install: failsRetries}, "createTable/replay", "updateTable/replay", "updateTable/renamed", "updateTable/undone", "dropTable/replay")
 	report.Only = nil // the report of a selection shows all requests
 	const group = `500 Broken in 3 cases: updateTable/replay, createTable/replay, updateTable/undone`
-	const mark = `# 500 \S+ WRONG, expected: 200, like the first response`
+	const mark = `(# |; : \S+)500 \S+ WRONG, expected: 200, like the first response`
 	for name, format := range map[string]struct {
 		write func(io.Writer) error
 		want  string

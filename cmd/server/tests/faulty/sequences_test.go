@@ -130,7 +130,8 @@ func TestSequences(t *testing.T) {
 	}
 }
 
-var commandStatus = regexp.MustCompile(`(?m) # (\d+)( <- WRONG, .*)?$`)
+// commandStatus matches the comment in Result.Commands, and its quoted form in a printed script.
+var commandStatus = regexp.MustCompile(`(?m) (?:# |: ["'])(\d+)( <- WRONG, .*|")?$`)
 
 // replayCommands runs a result's commands in fresh namespaces, and compares each status with the
 // one in the command's comment.
