@@ -75,6 +75,36 @@ func TestDocumentedCommands(t *testing.T) {
 	}
 }
 
+// TestCommandsWorkInZsh checks that commands can be pasted into an interactive zsh, where # doesn't
+// start a comment, and a pattern that matches no file is an error.
+func TestCommandsWorkInZsh(t *testing.T) {
+	t.Parallel()
+	quoted := regexp.MustCompile(`\\.|'[^'\n]*'|"(?:\\.|[^"\\\n])*"`)
+	comment := regexp.MustCompile(`(?:^|[\s;&|])#`)
+	// Requiring a command skips the output and DSNs in untagged blocks.
+	glob := regexp.MustCompile(`^[\s$]*[\w./-]+ .*(?:[*?]|\w\[)`)
+	alwaysMatching := strings.NewReplacer("mv *.go _old", "", "_old/*", "")
+	for page, text := range repositoryFiles(t) {
+		if path.Ext(page) != ".md" {
+			continue
+		}
+		for _, block := range manual.CodeBlock.FindAllStringSubmatch(text, -1) {
+			if !slices.Contains([]string{"", "sh", "bash", "zsh", "shell", "console"}, block[1]) {
+				continue
+			}
+			for line := range strings.Lines(block[2]) {
+				unquoted := quoted.ReplaceAllString(line, "''")
+				if comment.MatchString(unquoted) {
+					t.Errorf("%s: move this comment out of the block: %s", page, line)
+				}
+				if glob.MatchString(alwaysMatching.Replace(unquoted)) {
+					t.Errorf("%s: quote this pattern, or name the files: %s", page, line)
+				}
+			}
+		}
+	}
+}
+
 // TestNoEarlierReleases checks that only historyPages mention earlier onceberg releases.
 func TestNoEarlierReleases(t *testing.T) {
 	t.Parallel()

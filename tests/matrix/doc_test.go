@@ -56,10 +56,13 @@
 //
 // # Selections
 //
-//	go test ./tests/matrix -v                # the selection of make test, with counts
-//	go test ./tests/matrix -v -scale 0.2     # the selection of the core job
-//	go test ./tests/matrix -v -scale 1       # the default selection
-//	go test ./tests/matrix -v -scale 10      # ten times as many cells
+// Without -scale, the first command runs the selection of make test, and -v adds counts. Scale 0.2
+// is the core job's selection, 1 is the default selection, and 10 has ten times as many cells.
+//
+//	go test ./tests/matrix -v
+//	go test ./tests/matrix -v -scale 0.2
+//	go test ./tests/matrix -v -scale 1
+//	go test ./tests/matrix -v -scale 10
 //	go test ./tests/matrix -v -all -timeout 8h
 //	go test ./tests/matrix -run TestMatrix -parts transaction,purge,missing,rollout
 //	go test ./tests/matrix -v -steps -cells '^echo4/defaults/router-stock/append/duckdb/lost-after/nothing$'

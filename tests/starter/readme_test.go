@@ -49,7 +49,7 @@ func TestReadmeGeneratedServer(t *testing.T) {
 	curl, replay := blocks[5], blocks[6]
 	dir, data := testproc.StableDir(t), t.TempDir()
 
-	runInit(t, dir, replaceOnce(t, commands, "go run . ", "")) // the test needs the program, and a free port
+	runInit(t, dir, replaceOnce(t, commands, "go run .\n", "")) // the test needs the program, and a free port
 	checkExcerpt(t, "replace "+imports.Module+" => ", manual.Read(t, dir, "go.mod"))
 	checkExcerpt(t, spec, manual.Read(t, dir, "rest-catalog-open-api.yaml"))
 	checkGeneratedCode(t, generated, dir)
