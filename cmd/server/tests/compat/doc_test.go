@@ -5,7 +5,7 @@
 //
 // testdata/databases contains databases written by each release. To add a new release's:
 //
-//	go test -tags compat ./cmd/server/tests/compat -run TestStoredData -record COMMIT=/path/to/its/server
+//	go test -tags compat ./cmd/server/tests/compat -releases latest -run TestStoredData -record COMMIT=/path/to/its/server
 //
 // Recording requires sqlite3, pg_dump and mariadb-dump.
 package compat
