@@ -185,7 +185,9 @@ func (u *union) linkParents(parents map[string]any) {
 		indexes, _ := parents[c.Value].([]any)
 		for _, index := range indexes {
 			parent := &u.Variants[int(index.(float64))]
-			parent.accept(u.Schema.Discriminator.Property, append(parent.Values, c.Value))
+			if len(parent.Values) > 0 { // otherwise it already accepts every value
+				parent.accept(u.Schema.Discriminator.Property, append(parent.Values, c.Value))
+			}
 			u.Parents[c.Value] = append(u.Parents[c.Value], parentLink{subtype, parent})
 			if !slices.Contains(subtype.Parents, parent) {
 				subtype.Parents = append(subtype.Parents, parent)

@@ -69,6 +69,9 @@ func TestNameInParentEnum(t *testing.T) {
 	wantJSON(t, pet.FromAnimal(Animal{Kind: "Cat"}), &pet, `{"kind":"Cat"}`)
 	wantJSON(t, pet.Visit(PetFuncs{Cat: keep(&cat), Animal: reject[Animal]}), &cat, `{"kind":"Cat"}`)
 
+	var reply Reply
+	wantJSON(t, reply.FromTree(Tree{Kind: "Oak"}), &reply, `{"kind":"Oak"}`)
+
 	api := API{Send: func(_ context.Context, in SendInput) (*All, error) { return &in.Body, nil }}
 	for body, want := range map[string]string{
 		`{"pet":{"kind":"Cat","lives":9}}`:   "<200>",

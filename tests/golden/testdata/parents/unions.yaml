@@ -9,6 +9,9 @@ paths:
       operationId: send
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/All"}}}}
       responses: {"200": {description: the same, content: {application/json: {schema: {$ref: "#/components/schemas/All"}}}}}
+    get:
+      operationId: fetch
+      responses: {"200": {description: a plant, content: {application/json: {schema: {$ref: "#/components/schemas/Reply"}}}}}
 components:
   schemas:
     All:
@@ -52,6 +55,11 @@ components:
       discriminator: {propertyName: kind, mapping: {mail: Mail, call: Call}}
     Mail: {allOf: [{$ref: "#/components/schemas/Channel"}, {properties: {address: {type: string}}}]}
     Call: {allOf: [{$ref: "#/components/schemas/Channel"}, {properties: {number: {type: string}}}]}
+    Reply: # in no request, so Tree has no value of its own
+      anyOf: [{$ref: "#/components/schemas/Tree"}, {$ref: "#/components/schemas/Plant"}]
+      discriminator: {propertyName: kind}
+    Plant: {properties: {kind: {type: string, enum: [Tree, Oak, Moss]}}, required: [kind], discriminator: {propertyName: kind}}
+    Tree: {allOf: [{$ref: "#/components/schemas/Plant"}, {properties: {rings: {type: integer}}}]}
     Pet:
       anyOf: [{$ref: "#/components/schemas/Cat"}, {$ref: "#/components/schemas/Animal"}]
       discriminator: {propertyName: kind}
