@@ -116,16 +116,19 @@ func (index *deleteIndex) add(e *entry, columns *columns) (size int, err error) 
 			return perFileDelete, nil
 		}
 	}
-	partition := allPartitions
+	partitions := []string{allPartitions}
 	if !d.isEquality || !e.spec.isUnpartitioned() {
-		if partition, err = e.partitionKey(d.isEquality); err != nil {
+		if partitions, err = e.partitionKeys(d.isEquality); err != nil {
 			return 0, err
 		}
 		group := deleteGroup{e.spec.id, d.isEquality}
 		index.newest[group] = max(index.newest[group], d.sequence)
 	}
-	index.byPartition[partition] = append(index.byPartition[partition], d)
-	size = perEntry + len(partition) + perKey*len(d.keys)
+	size = perEntry + perKey*len(d.keys)
+	for _, partition := range partitions {
+		index.byPartition[partition] = append(index.byPartition[partition], d)
+		size += len(partition)
+	}
 	for _, r := range d.ranges {
 		for _, bound := range []*key{r.lower, r.upper} {
 			if size += perBound; bound != nil {
@@ -176,12 +179,13 @@ func (index *deleteIndex) partitionsOf(data *entry, hasVector bool) (partitions 
 		if !exists || !mayApply {
 			continue
 		}
-		partition, err := data.partitionKey(isEquality)
+		keys, err := data.partitionKeys(isEquality)
 		if err != nil {
 			return nil, err
 		}
-		partitions = append(partitions, partition)
+		partitions = append(partitions, keys...)
 	}
+	slices.Sort(partitions)
 	return append(slices.Compact(partitions), allPartitions), nil
 }
 

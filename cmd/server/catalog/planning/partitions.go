@@ -1,9 +1,7 @@
 package planning
 
 import (
-	"fmt"
 	"slices"
-	"strconv"
 
 	"github.com/apache/iceberg-go"
 
@@ -149,32 +147,4 @@ func (p *partitioning) evaluator(rangeOf func(position int) valueRange) evaluato
 		}
 		return possible
 	}
-}
-
-// partitionKey returns the string by which equality or position deletes are matched with e's
-// partition. It fails if a value is missing or invalid, because a missed match would bring back
-// deleted rows.
-func (e *entry) partitionKey(isEquality bool) (string, error) {
-	text := strconv.AppendInt(nil, int64(e.spec.id), 10)
-	for _, field := range e.spec.fields {
-		// Writers may lose a field's values once its source column is dropped. Position deletes
-		// name their data files, so matching them with more partitions is safe.
-		if field.Transform == (iceberg.VoidTransform{}) || field.valueType == nil && !isEquality {
-			continue
-		}
-		value, isValid := e.partition[field.FieldID]
-		if value != nil && field.valueType != nil {
-			value, isValid = canonicalValue(value, field.valueType)
-		}
-		if !isValid {
-			return "", unsupportedError("file %s has no valid value for partition field %q, which is needed to apply deletes",
-				e.file.FilePath(), field.Name)
-		}
-		if k, ok := keyOf(value); ok {
-			text = fmt.Appendf(text, " %q", k)
-		} else {
-			text = fmt.Append(text, " ", value)
-		}
-	}
-	return string(text), nil
 }

@@ -58,11 +58,13 @@ func (r valueRange) overlaps(o valueRange) bool {
 
 // rangeOfSummary returns the range of a partition field in a manifest.
 func rangeOfSummary(t iceberg.Type, summary iceberg.FieldSummary) valueRange {
-	r := valueRange{null: summary.ContainsNull, nan: isFloat(t) && (summary.ContainsNaN == nil || *summary.ContainsNaN)}
 	// Java omits the bounds only if all values are null or NaN, but DuckDB and ClickHouse always
 	// omit them for some types.
-	r.other = true
+	r := valueRange{null: summary.ContainsNull, other: true}
 	r.setBounds(t, summary.LowerBound, summary.UpperBound)
+	// DuckDB reports no NaN even when it writes one as a bound, which setBounds discards.
+	hasBounds := r.lower != nil && r.upper != nil
+	r.nan = isFloat(t) && (summary.ContainsNaN == nil || *summary.ContainsNaN || !hasBounds)
 	return r
 }
 

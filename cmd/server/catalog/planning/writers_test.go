@@ -146,6 +146,7 @@ func writerForms() map[string]writerForm {
 		"no bounds":                   {list: nullValue, filter: isA},
 		"other bounds":                {list: edits{`"a"`, `"b"`}, filter: isA, want: "0 data file"},
 		"other record names":          {list: edits{"manifest_file", "root", "r508", "element0"}, data: edits{"r2", "data-file"}},
+		"reserved record names":       {list: edits{"r508", "record"}, data: edits{"r2", "array"}},
 		"swapped record names":        {list: edits{"r508", "a.manifest_file", `"manifest_file"`, `"r508","namespace":"b"`}},
 		"names of fixed types":        {table: binary, data: fixed("a-b", "a-b"), deletes: fixed("f", "n.f").and("r102", "n.r2")},
 		"nullable fields":             {list: nullable, data: nullable, deletes: nullable},
@@ -158,6 +159,10 @@ func writerForms() map[string]writerForm {
 			version: "1", want: noDeletes,
 		},
 
+		"NaN that the summary denies": {
+			table: edits{`"string"`, `"double"`}, data: nan, deletes: nan, filter: predicate("is-nan", "c", ""),
+			list: edits{`{"name":"lower_bound"`, `{"name":"contains_nan","type":"boolean"},{"name":"lower_bound"`, "true", `true,"contains_nan":false`},
+		},
 		"a missing data value":           {data: otherID, want: noValue},
 		"a missing delete value":         {deletes: otherID, want: noValue},
 		"an invalid data value":          {data: otherType, deletes: equality, want: noValue},
@@ -170,6 +175,11 @@ func writerForms() map[string]writerForm {
 		"a void field":                   {table: void, deletes: otherID},
 		"a dropped column":               {table: dropped, deletes: equality},
 		"a dropped column's lost value":  {table: dropped, deletes: nullValue},
+		"a data file's lost value":       {table: dropped, data: otherID},
+		"two lost values":                {table: dropped, data: nullValue, deletes: otherID},
+		"equal intact values":            {table: dropped},
+		"different intact values":        {table: dropped, deletes: edits{`"a"`, `"b"`}, want: noDeletes},
+		"a lost value, equality deletes": {table: dropped, deletes: equality.and(otherID...), want: noValue},
 		"a dropped column, other value":  {table: dropped, deletes: equality.and(`"a"`, `"b"`), want: noDeletes},
 
 		"data in a delete manifest":  {deletes: edits{`"content":1`, `"content":0`}, content: "data", want: "data file found", isCorrupt: true},

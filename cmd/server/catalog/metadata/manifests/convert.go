@@ -17,10 +17,10 @@ func correctSchema(schema []byte, formatVersion string) ([]byte, *converter, err
 		return nil, nil, errBroken
 	}
 	root, isObject := decoded.(object)
-	if err := checkSchema(decoded); err != nil || !isObject {
-		return schema, nil, err
+	isRenamed := isObject && correctNames(root)
+	if err := checkSchema(decoded); err != nil {
+		return nil, nil, err
 	}
-	isRenamed := correctNames(root)
 	unions, err := findNullable(root, formatVersion)
 	if err != nil || !isRenamed && len(unions) == 0 {
 		return schema, nil, err
