@@ -37,7 +37,7 @@ func newInitCommand() *cobra.Command {
 			"If gen was built from a clone of onceberg, go.mod gets a replace directive pointing to\n" +
 			"the clone. Run \"gen vendor\" to make the module build on other machines.",
 		Example: "  gen init --dir catalog-server && cd catalog-server && go run .\n" +
-			"  gen init --generate                     only the generated package, for your own server",
+			"  gen init --generate",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 {
 				return fmt.Errorf("unexpected argument %q; name the project's directory with --dir, or a spec with --spec", args[0])

@@ -40,9 +40,9 @@ func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 		Long: "gen reads an OpenAPI spec, finds the operations that declare an idempotency key, and\n" +
 			"generates Go models and handlers wired to onceberg's runtime. The default command is\n" +
 			"generate.",
-		Example: "  gen                                     use onceberg.yaml in this directory\n" +
+		Example: "  gen\n" +
 			"  gen rest-catalog-open-api.yaml --out catalog --package catalog --models 2\n" +
-			"  gen check                               fail if the generated code is stale (for CI)",
+			"  gen check",
 		Version:       version.String(),
 		RunE:          generate.RunE,
 		SilenceErrors: true,

@@ -20,7 +20,7 @@ func newVendorCommand() *cobra.Command {
 			"workspace, all modules use the copy. If vendor fails or is interrupted, it restores all\n" +
 			"files.",
 		Example: "  gen vendor\n" +
-			"  go tool gen vendor ../onceberg && go generate ./...     upgrade the copy",
+			"  go tool gen vendor ../onceberg && go generate ./...",
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := rejectSharedFlags(cmd); err != nil {
