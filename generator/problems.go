@@ -209,8 +209,7 @@ func (a *Analysis) warnAboutNonObjectVariants() {
 	repair.WalkTyped(a.Repaired, func(p document.Pointer, n *document.Node) {
 		if repair.NarrowsToObject(n) && slices.ContainsFunc(slices.Concat(a.Plan.Unions[p]...), allowsNonObject) {
 			a.warn(a.Repaired.Errorf(p, "the Go type rejects the union's scalars and arrays, because there are properties next to "+
-				"the variants; to accept them, list the schema under %s, after moving it to components/schemas if it is inline",
-				a.config.Source.Where("raw")))
+				"the variants; to accept them, %s", a.suggestRaw(p)))
 		}
 	})
 }

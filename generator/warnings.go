@@ -114,16 +114,20 @@ func (a *Analysis) removeRepeatedWarnings() {
 // describeRaw returns the warning for a schema that fell back to raw JSON. alternative, if not
 // empty, says how to keep the Go type.
 func (a *Analysis) describeRaw(p document.Pointer, alternative string) string {
-	fix := "move it to components/schemas and list it"
-	if p == document.SchemaPointer(p.Last()) && a.Read.Lookup(p) != nil {
-		fix = "list " + p.Last()
-	}
 	purpose := "to accept that"
 	if alternative != "" {
 		purpose = alternative + ", or to accept raw JSON"
 	}
-	return fmt.Sprintf("the schema is raw JSON in Go, because %s; %s, %s under %s",
-		a.Repaired.Lookup(p).RawReason, purpose, fix, a.config.Source.Where("raw"))
+	return fmt.Sprintf("the schema is raw JSON in Go, because %s; %s, %s", a.Repaired.Lookup(p).RawReason, purpose, a.suggestRaw(p))
+}
+
+// suggestRaw returns how to add the schema at p to the raw setting.
+func (a *Analysis) suggestRaw(p document.Pointer) string {
+	fix := "move it to components/schemas and list it"
+	if p == document.SchemaPointer(p.Last()) && a.Read.Lookup(p) != nil {
+		fix = "list " + p.Last()
+	}
+	return fix + " under " + a.config.Source.Where("raw")
 }
 
 // suggestInlineSpelling returns how to avoid an aliasCycleError, or "" for any other error.
