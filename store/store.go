@@ -1,6 +1,6 @@
 // Package store defines how the runtime stores idempotency records. It is implemented by
-// store/sqlstore and, for tests and small servers, store/memory. Other implementations must pass
-// the tests in package storetest.
+// store/sqlstore and, for tests, store/memory. Other implementations must pass the tests in package
+// storetest.
 //
 // A record starts as a reservation, created by Reserve, in which an attempt holds the key with a
 // lease and a random token. Finalize stores the outcome, which is then returned to later requests

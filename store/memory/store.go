@@ -1,6 +1,6 @@
-// Package memory stores idempotency records in process memory. It is meant for tests and small
-// single-node servers: other nodes can't see the records, and a restart loses them. To keep records
-// in a database, use package store/sqlstore.
+// Package memory stores idempotency records in process memory. It is meant for tests, because other
+// nodes can't see the records and a restart loses them. A server should keep its records in a
+// database, with package store/sqlstore.
 //
 // A [Store] holds at most Options.MaxEntries records, and also rejects new keys while its payloads
 // total Options.MaxBytes or more. A single principal can use only half of each limit, which leaves
