@@ -7,7 +7,7 @@
 //	server release-claim     release the claim on a directory that a table no longer uses
 //	server version           print the version
 //
-// Token, client, rule and certificate files are reloaded about two seconds after they change, or
+// Files named in the auth and tls settings are reloaded about two seconds after they change, or
 // immediately on SIGHUP. On SIGINT or SIGTERM, the server drains in-flight requests and shuts down;
 // a second signal stops it immediately.
 //

@@ -18,7 +18,8 @@ import (
 
 var programs = flag.String("programs", "", "absolute path of a folder with the programs server and proxy for TestProduction; by default it builds them")
 
-// TestProduction runs a day in production on the catalog server and on the starter. They share Keycloak, which starts slowly.
+// TestProduction runs engines through restarts of the catalog server and of the starter. The two
+// share Keycloak, which starts slowly.
 func TestProduction(t *testing.T) {
 	interop.SkipIfShort(t) // make production runs it
 	common := production.Deployment{Keycloak: production.StartKeycloak(t), Proxy: findBinary(t, "proxy")}

@@ -1,6 +1,6 @@
 //go:build interop
 
-// Package production simulates an ordinary day in production: four engines use a catalog while
+// Package production simulates a few minutes of production use: four engines use a catalog while
 // tokens expire and the nodes and the database restart. Each statement runs once and must succeed,
 // and each query must return exactly the expected rows. Start with [Run].
 //
