@@ -111,8 +111,19 @@ func (c *cell) run(ours, control *deployment) {
 	c.ours = ours.run(c.scenario)
 	if !c.ours.isCleanSuccess() || *showSteps { // no control can beat a clean success
 		c.control = control.run(c.scenario)
-		c.ours.harm |= blocked.when(!c.ours.isSuccess && c.control.isCleanSuccess() && c.isHarmless())
+		c.ours.harm |= blocked.when(c.isBlocked())
 	}
+}
+
+// isBlocked reports whether onceberg kept a harmless request from succeeding.
+func (c cell) isBlocked() bool {
+	// This fault is the catalog's own 409, so passing it on blocks nothing. The proxy's control can
+	// still succeed: if its guard can't verify a keyless 409 it returns 503, and the client's retry
+	// finds the fault gone. If the 409 is false, judge reports the lost files.
+	if c.fault.name == "half-transaction" && c.ours.last.is(409) {
+		return false
+	}
+	return !c.ours.isSuccess && c.control.isCleanSuccess() && c.isHarmless()
 }
 
 // tally counts cells. It is safe for concurrent use.

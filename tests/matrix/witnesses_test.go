@@ -16,11 +16,7 @@ func checkWitnesses(t *testing.T) {
 			t.Errorf("limit %d has no witness: %s", number, l.reason)
 			continue
 		}
-		c := findCell(t, l.witness)
-		synctest.Test(t, func(t *testing.T) {
-			c.run(c.entry.deploy(t, c.setup, c.backend), c.entry.deployControl(t, c.setup, c.backend))
-		})
-
+		c := runWithControl(t, l.witness)
 		switch excusedBy := c.limitNumbers(); {
 		case c.ours.harm == 0:
 			t.Errorf("witness %v no longer needs limit %d; remove the limit or find another witness", c, number)
@@ -30,4 +26,26 @@ func checkWitnesses(t *testing.T) {
 			t.Errorf("witness %v is no worse than its control, but limit %d sets mayExceedControl", c, number)
 		}
 	}
+}
+
+// The catalog's 409 for half a transaction is harmless only if that half was rolled back.
+func TestCatalogConflictVerdict(t *testing.T) {
+	for name, want := range map[string]harm{
+		"proxy-keys/transactional/memory/transaction/duckdb/half-transaction/reads-lag-far": 0,
+		"echo4/defaults/router-bare/transaction/java1.11/half-transaction/renamed":          filesLost,
+	} {
+		c := runWithControl(t, name)
+		if !c.ours.last.is(409) || c.ours.harm != want {
+			t.Errorf("%s ended in %d with harm %v, want 409 with %v", name, c.ours.last.status, c.ours.harm, want)
+		}
+	}
+}
+
+// runWithControl runs the named cell and its control on new servers.
+func runWithControl(t *testing.T, name string) cell {
+	c := findCell(t, name)
+	synctest.Test(t, func(t *testing.T) {
+		c.run(c.entry.deploy(t, c.setup, c.backend), c.entry.deployControl(t, c.setup, c.backend))
+	})
+	return c
 }
