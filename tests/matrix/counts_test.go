@@ -26,13 +26,15 @@ type countsByPart map[string]*partCounts
 
 type partCounts struct {
 	Cells int `json:"cells"`
-	// Worse counts the cells that are worse than their control.
+	// Harmed counts the cells with any harm.
+	Harmed map[severity]int `json:"harmed"`
+	// Worse counts the cells that are worse than their control, by the harms that the control lacks.
 	Worse map[severity]int `json:"worse"`
 	// Excused counts the harmed cells by their limit's reason, then by their harm and the control's.
 	Excused map[string]map[string]int `json:"excused"`
 }
 
-// severity is the worst harm that a cell has and its control doesn't, as docs/testing.md groups it.
+// severity is the worst of a set of harms, as docs/testing.md groups them.
 type severity string
 
 const (
@@ -42,32 +44,34 @@ const (
 	severityFilesLost    severity = "files-lost"
 )
 
-func (c cell) severity() severity {
-	switch added := c.ours.harm &^ c.control.harm; {
-	case added&filesLost != 0:
+func (h harm) severity() severity {
+	switch {
+	case h&filesLost != 0:
 		return severityFilesLost
-	case added&appliedTwice != 0:
+	case h&appliedTwice != 0:
 		return severityAppliedTwice
-	case added == briefSelfWait:
+	case h == briefSelfWait:
 		return severityDelay
-	case added&^(blocked|falseRefusal|briefSelfWait) == 0:
+	case h&^(blocked|falseRefusal|briefSelfWait) == 0:
 		return severityNoResult
 	default:
-		return severity(added.String())
+		return severity(h.String())
 	}
 }
 
 func (parts countsByPart) add(c cell) {
 	if parts[c.part] == nil {
-		parts[c.part] = &partCounts{Worse: map[severity]int{}, Excused: map[string]map[string]int{}}
+		parts[c.part] = &partCounts{Harmed: map[severity]int{}, Worse: map[severity]int{}, Excused: map[string]map[string]int{}}
 	}
 	part := parts[c.part]
 	part.Cells++
 	if c.ours.harm == 0 {
 		return
 	}
+	part.Harmed[c.ours.harm.severity()]++
 	if c.isWorse() {
-		part.Worse[c.severity()]++
+		added := c.ours.harm &^ c.control.harm
+		part.Worse[added.severity()]++
 	}
 	if l := c.findLimit(); l != nil {
 		if part.Excused[l.reason] == nil {
@@ -121,31 +125,36 @@ func TestDocumentedCounts(t *testing.T) {
 		t.Skip("TestMatrix is about to rewrite the counts")
 	}
 	golden := readCounts()
-	var cells, worse int
-	bySeverity := map[severity]int{}
+	var cells, allHarmed, allWorse int
+	harmed, worse := map[severity]int{}, map[severity]int{}
 	for _, part := range golden.Parts {
 		cells += part.Cells
+		for s, n := range part.Harmed {
+			allHarmed += n
+			harmed[s] += n
+		}
 		for s, n := range part.Worse {
-			worse += n
-			bySeverity[s] += n
+			allWorse += n
+			worse[s] += n
 		}
 	}
 
 	phrases := []string{
 		fmt.Sprintf("This runs %s of the %s cells", withCommas(cells), withCommas(golden.Total)),
-		fmt.Sprintf("**%s cells worse than their control**", withCommas(worse)),
+		fmt.Sprintf("**%s cells harmed, %s of them worse than their control**", withCommas(allHarmed), withCommas(allWorse)),
 	}
 	for s, text := range map[severity]string{
-		severityDelay:        "the only harm is a delay",
-		severityNoResult:     `the client gets "state unknown" or an error`,
-		severityAppliedTwice: "a failed create, drop or rename can be [applied twice]",
-		severityFilesLost:    "the server doesn't use `Protect`",
+		severityDelay:        "a delay of a few seconds",
+		severityNoResult:     `a false rejection, "state unknown" or an error instead of a result`,
+		severityAppliedTwice: "a change is applied twice",
+		severityFilesLost:    "the client deletes live files",
 	} {
-		phrases = append(phrases, fmt.Sprintf("In %s, %s", withCommas(bySeverity[s]), text))
-		delete(bySeverity, s)
+		phrases = append(phrases, fmt.Sprintf("| %s | %s | %s |", text, withCommas(harmed[s]), withCommas(worse[s])))
+		delete(harmed, s)
+		delete(worse, s)
 	}
-	if len(bySeverity) > 0 {
-		t.Errorf("docs/testing.md doesn't describe these harms: %v", bySeverity)
+	if len(harmed) > 0 || len(worse) > 0 {
+		t.Errorf("docs/testing.md doesn't describe these harms: %v (worse than the control: %v)", harmed, worse)
 	}
 
 	const file = "docs/testing.md"

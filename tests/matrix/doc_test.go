@@ -1,6 +1,6 @@
 // Package matrix is the fault matrix. It checks that, apart from the limits in limits_test.go,
 // using onceberg is never worse than not using it, and never loses data that a different response
-// could have saved. docs/testing.md counts the cells that those limits leave worse off. Start
+// could have saved. docs/testing.md counts the cells that those limits leave harmed. Start
 // reading at TestMatrix, then deployment.run in verdict_test.go.
 //
 // Each test case is a cell, whose name has seven components:
