@@ -3,17 +3,74 @@ package speed
 import (
 	"context"
 	"net/http"
+	"testing"
 
 	"github.com/labstack/echo/v4"
 
+	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/store/memory"
 	"github.com/onceberg/onceberg/tests/speed/internal/oapi"
 	"github.com/onceberg/onceberg/tests/speed/internal/ogen"
 	"github.com/onceberg/onceberg/tests/speed/internal/ours"
 )
 
+// setup is one column of the results.
+type setup struct {
+	name      string
+	start     func(*testing.B) server
+	sendsKeys bool // a new key on every request
+}
+
+var (
+	ourSetups = []setup{
+		{name: "no-guard", start: startWithoutGuard},
+		{name: "no-key", start: startWithGuard},
+		{name: "new-key", start: startWithGuard, sendsKeys: true},
+	}
+	// The peers do no idempotency work.
+	peers = []setup{
+		{name: "oapi-codegen", start: startOapi},
+		{name: "ogen", start: startOgen},
+	}
+)
+
+// server is a running setup. Its guard and records are nil if it has no guard.
+type server struct {
+	handler http.Handler
+	guard   *runtime.Guard
+	records *memory.Store
+}
+
+// stop closes the guard and deletes its records.
+func (s server) stop(b *testing.B) {
+	if s.guard == nil {
+		return
+	}
+	if err := s.guard.Close(b.Context()); err != nil {
+		b.Fatal(err)
+	}
+	if err := s.records.Close(); err != nil {
+		b.Fatal(err)
+	}
+}
+
+func startWithoutGuard(*testing.B) server { return server{handler: newOurServer(nil)} }
+
+func startWithGuard(b *testing.B) server {
+	records, err := memory.New(memory.Options{})
+	if err != nil {
+		b.Fatal(err)
+	}
+	guard, err := runtime.NewGuard(records, runtime.Config{})
+	if err != nil {
+		b.Fatal(err)
+	}
+	return server{handler: newOurServer(guard), guard: guard, records: records}
+}
+
 // In each server, createTable returns its body, and updateTable returns a table with all updates.
 
-func newOurServer() http.Handler {
+func newOurServer(guard *runtime.Guard) http.Handler {
 	e := echo.New()
 	ours.Register(e, ours.API{
 		CreateTable: func(_ context.Context, in ours.CreateTableInput) (*ours.Table, error) { return &in.Body, nil },
@@ -26,7 +83,7 @@ func newOurServer() http.Handler {
 			}
 			return table, nil
 		},
-	}, nil)
+	}, guard)
 	return e
 }
 
@@ -42,10 +99,10 @@ func (u updater) VisitSetProperties(update ours.SetProperties) error {
 	return nil
 }
 
-func newOapiServer() http.Handler {
+func startOapi(*testing.B) server {
 	e := echo.New()
 	oapi.RegisterHandlers(e, oapi.NewStrictHandler(oapiBackend{}, nil))
-	return e
+	return server{handler: e}
 }
 
 type oapiBackend struct{}
@@ -69,6 +126,14 @@ func (oapiBackend) UpdateTable(_ context.Context, in oapi.UpdateTableRequestObje
 		}
 	}
 	return table, nil
+}
+
+func startOgen(b *testing.B) server {
+	handler, err := ogen.NewServer(ogenBackend{})
+	if err != nil {
+		b.Fatal(err)
+	}
+	return server{handler: handler}
 }
 
 type ogenBackend struct{}

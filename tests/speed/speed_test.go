@@ -6,51 +6,41 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"runtime"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
 
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
-	"github.com/onceberg/onceberg/tests/speed/internal/ogen"
 )
 
 // BenchmarkHandlers reports the CPU time and allocations per request, from the router to the
-// written response. The servers take turns, so that background load affects them equally.
+// written response. The setups take turns, so that background load affects them equally.
 func BenchmarkHandlers(b *testing.B) {
-	servers := newServers(b)
+	setups := slices.Concat(ourSetups, peers)
 	for _, op := range operations() {
 		b.Run(op.name, func(b *testing.B) {
-			spent := make([]float64, len(servers))
+			spent, allocated := map[string]float64{}, map[string]float64{}
 			for b.Loop() {
-				for i, server := range servers {
-					spent[i] += op.measure(b, server.handler)
+				for _, s := range setups {
+					microseconds, allocations := op.measure(b, s)
+					spent[s.name] += microseconds
+					allocated[s.name] += allocations
 				}
 			}
 			b.ReportMetric(0, "ns/op")
-			for i, server := range servers {
-				send, _ := op.prepare(server.handler)
-				b.ReportMetric(testing.AllocsPerRun(100, send), "allocs/"+server.name)
-				b.ReportMetric(spent[i]/float64(b.N), "µs/"+server.name)
-				if i > 0 {
-					b.ReportMetric(spent[0]/spent[i], "onceberg/"+server.name)
+			for _, s := range setups {
+				b.ReportMetric(allocated[s.name]/float64(b.N), "allocs/"+s.name)
+				b.ReportMetric(spent[s.name]/float64(b.N), "µs/"+s.name)
+			}
+			for _, s := range ourSetups {
+				for _, peer := range peers {
+					b.ReportMetric(spent[s.name]/spent[peer.name], s.name+"/"+peer.name)
 				}
 			}
 		})
 	}
-}
-
-type server struct {
-	name    string
-	handler http.Handler
-}
-
-// newServers returns the servers to compare, with onceberg's first.
-func newServers(b *testing.B) []server {
-	ogenServer, err := ogen.NewServer(ogenBackend{})
-	if err != nil {
-		b.Fatal(err)
-	}
-	return []server{{"onceberg", newOurServer()}, {"oapi-codegen", newOapiServer()}, {"ogen", ogenServer}}
 }
 
 type operation struct {
@@ -86,32 +76,76 @@ func repeat(count int, format string) string {
 	return strings.Join(parts, ",")
 }
 
-// prepare returns a function that sends the request, and the writer that receives the response.
-func (op operation) prepare(server http.Handler) (send func(), w *responseWriter) {
+// prepare returns a function that sends the request with an optional key, and the writer that
+// receives the response.
+func (op operation) prepare(handler http.Handler) (send func(key string), w *responseWriter) {
 	r := httptest.NewRequest(http.MethodPost, op.target, strings.NewReader(op.request))
 	r.Header.Set("Content-Type", "application/json")
 	w = &responseWriter{header: http.Header{}}
-	return func() {
+	return func(key string) {
 		w.Reset()
 		clear(w.header)
+		if key != "" {
+			r.Header.Set("Idempotency-Key", key)
+		}
 		r.Body = io.NopCloser(strings.NewReader(op.request))
-		server.ServeHTTP(w, r)
+		handler.ServeHTTP(w, r)
 	}, w
 }
 
-// measure sends many requests, checks the last response, and returns the microseconds per request.
-func (op operation) measure(b *testing.B, server http.Handler) float64 {
-	send, w := op.prepare(server)
+// measure runs one turn on a new server, checks the results, and returns the cost per request.
+func (op operation) measure(b *testing.B, s setup) (microseconds, allocations float64) {
+	server := s.start(b)
+	defer server.stop(b)
+	keys := make([]string, 1+op.requestsPerTurn)
+	if s.sendsKeys {
+		for i := range keys {
+			keys[i] = fmt.Sprintf("00000000-0000-7000-8000-%012d", i)
+		}
+	}
+	send, w := op.prepare(server.handler)
+
+	// The collector's pace depends on the live heap that it last saw, which must not include the
+	// previous turn's records or pooled buffers. Emptying a sync.Pool takes two collections.
+	runtime.GC()
+	runtime.GC()
+	send(keys[0]) // warms up the new server
+
+	allocationsBefore := allocationCount()
 	start := cpuMicroseconds(b)
-	for range op.requestsPerTurn {
-		send()
+	for _, key := range keys[1:] {
+		send(key)
 	}
-	spent := cpuMicroseconds(b) - start
+	microseconds = cpuMicroseconds(b) - start
+	allocations = allocationCount() - allocationsBefore
+
+	op.checkResponse(b, s, w)
+	if s.sendsKeys {
+		if got := server.records.Len(); got != len(keys) {
+			b.Fatalf("%s stored %d records, want %d", s.name, got, len(keys))
+		}
+		send(keys[1])
+		op.checkResponse(b, s, w)
+		if w.header.Get("Idempotency-Replayed") != "true" {
+			b.Fatalf("%s ran a retry instead of replaying the stored response", s.name)
+		}
+	}
+	requests := float64(op.requestsPerTurn)
+	return microseconds / requests, allocations / requests
+}
+
+func (op operation) checkResponse(b *testing.B, s setup, w *responseWriter) {
 	got, _ := jsoncodec.AppendCanonical(nil, w.Bytes())
-	if want, _ := jsoncodec.AppendCanonical(nil, []byte(op.response)); w.status != http.StatusOK || !bytes.Equal(got, want) {
-		b.Fatalf("%T returned %d %s, want 200 %s", server, w.status, w.Bytes(), op.response)
+	want, _ := jsoncodec.AppendCanonical(nil, []byte(op.response))
+	if w.status != http.StatusOK || !bytes.Equal(got, want) {
+		b.Fatalf("%s returned %d %s, want 200 %s", s.name, w.status, w.Bytes(), op.response)
 	}
-	return spent / float64(op.requestsPerTurn)
+}
+
+func allocationCount() float64 {
+	var stats runtime.MemStats
+	runtime.ReadMemStats(&stats)
+	return float64(stats.Mallocs)
 }
 
 func cpuMicroseconds(b *testing.B) float64 {
