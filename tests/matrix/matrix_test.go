@@ -120,7 +120,7 @@ func (c cell) isBlocked() bool {
 	// This fault is the catalog's own 409, so passing it on blocks nothing. The proxy's control can
 	// still succeed: if its guard can't verify a keyless 409 it returns 503, and the client's retry
 	// finds the fault gone. If the 409 is false, judge reports the lost files.
-	if c.fault.name == "half-transaction" && c.ours.last.is(409) {
+	if c.entry.isProxy && c.fault.name == "half-transaction" && c.ours.last.is(409) {
 		return false
 	}
 	return !c.ours.isSuccess && c.control.isCleanSuccess() && c.isHarmless()
