@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
 	"runtime"
@@ -19,10 +20,13 @@ import (
 // written response. The setups take turns, so that background load affects them equally.
 func BenchmarkHandlers(b *testing.B) {
 	setups := slices.Concat(ourSetups, peers)
+	random := rand.New(rand.NewPCG(1, 1))
 	for _, op := range operations() {
 		b.Run(op.name, func(b *testing.B) {
 			spent, allocated := map[string]float64{}, map[string]float64{}
 			for b.Loop() {
+				// In a fixed order, a setup's time depends on its position by as much as 8%.
+				random.Shuffle(len(setups), func(i, j int) { setups[i], setups[j] = setups[j], setups[i] })
 				for _, s := range setups {
 					microseconds, allocations := op.measure(b, s)
 					spent[s.name] += microseconds
