@@ -215,7 +215,7 @@ func isCatalogBody(response *http.Response, text []byte) bool {
 
 // newStatusError parses an error response. It sets Unrecognized unless the body is in Iceberg's
 // error format: an "error" object with a type, and a code equal to the status. Some catalogs send
-// the code as a string or omit it.
+// the code as a string or omit it, and ours can send 500 with a 503; see iceberg.ErrorCode.
 func newStatusError(response *http.Response, text []byte) *StatusError {
 	e := &StatusError{Status: response.StatusCode, Unrecognized: true}
 	var body struct {
@@ -234,7 +234,9 @@ func newStatusError(response *http.Response, text []byte) *StatusError {
 	if code == "" || code == "null" {
 		e.Unrecognized = !strings.HasSuffix(e.Type, "Exception")
 	} else {
-		e.Unrecognized = e.Type == "" || code != strconv.Itoa(e.Status)
+		isForOldJava := e.Status == http.StatusServiceUnavailable && code == "500"
+		matchesStatus := code == strconv.Itoa(e.Status) || isForOldJava
+		e.Unrecognized = e.Type == "" || !matchesStatus
 	}
 	return e
 }

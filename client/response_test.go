@@ -218,3 +218,14 @@ func TestLargeResponse(t *testing.T) {
 		t.Errorf("createNamespace() = %d, %v; want 409", status, err)
 	}
 }
+
+// Our servers send code 500 in a 503 to older Java clients, whose requests the proxy forwards.
+func TestUnavailableWithCode500IsRecognized(t *testing.T) {
+	t.Parallel()
+	unavailable := icebergError(500, "ServiceUnavailableException")
+	unavailable.status = 503
+	_, _, err := newTransport(t, unavailable).createNamespace(t)
+	if s, ok := errors.AsType[*client.StatusError](err); !ok || s.Status != 503 || s.Unrecognized {
+		t.Errorf("createNamespace() error = %v, want a recognized 503", err)
+	}
+}

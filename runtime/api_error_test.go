@@ -82,6 +82,42 @@ func TestWriteError(t *testing.T) {
 	(&response{w, t}).want(500, `{"error":{"message":"Internal server error","type":"InternalServerException","code":500}}`)
 }
 
+// Java before 1.10.2 deletes a commit's files if the code in the body is 503.
+func TestUnavailableCode(t *testing.T) {
+	t.Parallel()
+	const oldJava, table = "Apache Iceberg 1.6.1 (commit 0123456)", "/v1/namespaces/n/tables/t"
+	for name, c := range map[string]struct {
+		method, path, client, key string
+		status, code              int
+	}{
+		"updateTable":       {"POST", table, oldJava, "", 503, 500},
+		"base and prefix":   {"POST", "/api/v1/a/b/namespaces/n%1Fm/tables/t%2Fu?x=/", oldJava, "", 503, 500},
+		"commitTransaction": {"POST", "/v1/p/transactions/commit", oldJava, "", 503, 500},
+		"unknown version":   {"POST", table, "Apache Iceberg unspecified", "", 503, 500},
+		"key":               {"POST", table, oldJava, newKey(), 503, 503},
+		"Java 1.11":         {"POST", table, "Apache Iceberg 1.11.0", "", 503, 503},
+		"PyIceberg":         {"POST", table, "PyIceberg 0.12.0", "", 503, 503},
+		"loadTable":         {"GET", table, oldJava, "", 503, 503},
+		"createTable":       {"POST", "/v1/namespaces/n/tables", oldJava, "", 503, 503},
+		"renameTable":       {"POST", "/v1/tables/rename", oldJava, "", 503, 503},
+		"reportMetrics":     {"POST", table + "/metrics", oldJava, "", 503, 503},
+		"replaceView":       {"POST", "/v1/namespaces/n/views/v", oldJava, "", 503, 503},
+		"other status":      {"POST", table, oldJava, "", 429, 429},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w, r := httptest.NewRecorder(), httptest.NewRequest(c.method, c.path, nil)
+			r.Header.Set("X-Client-Version", c.client)
+			r.Header.Set("Idempotency-Key", c.key)
+			runtime.WriteError(w, r, &runtime.Error{Status: c.status, Type: "T", Message: "m", RetryAfter: time.Second})
+			(&response{w, t}).want(c.status, fmt.Sprintf(`{"error":{"message":"m","type":"T","code":%d}}`, c.code))
+			if got := w.Header().Get("Retry-After"); got != "1" {
+				t.Errorf("Retry-After %q, want 1", got)
+			}
+		})
+	}
+}
+
 func TestWriteErrorUsesContextLogger(t *testing.T) {
 	t.Parallel()
 	var log strings.Builder

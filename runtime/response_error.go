@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
@@ -59,7 +60,7 @@ func writeError(w http.ResponseWriter, r *http.Request, op *Operation, e *Error)
 	_, _ = w.Write(body) // fails only if the client has disconnected
 }
 
-func errorBody(op *Operation, e *Error) []byte {
+func errorBody(r *http.Request, op *Operation, e *Error) []byte {
 	type icebergError struct {
 		Message string `json:"message"`
 		Type    string `json:"type"`
@@ -69,7 +70,7 @@ func errorBody(op *Operation, e *Error) []byte {
 		Error       string `json:"error"`
 		Description string `json:"error_description,omitempty"`
 	}
-	var body any = map[string]icebergError{"error": {e.Message, e.typeName(op), e.Status}}
+	var body any = map[string]icebergError{"error": {e.Message, e.typeName(op), iceberg.ErrorCode(r, e.Status)}}
 	if op != nil && op.OAuthErrors {
 		body = oauthError{oauthCode(e), strings.Map(toOAuthCharacter, e.Message)}
 	}
@@ -185,5 +186,5 @@ func encodeError(r *http.Request, op *Operation, e *Error) (mediaType string, te
 		}
 		log.ErrorContext(r.Context(), "cannot encode an error response body", slog.Any("cause", err))
 	}
-	return "application/json", errorBody(op, e)
+	return "application/json", errorBody(r, op, e)
 }

@@ -1,6 +1,7 @@
 package iceberg
 
 import (
+	"fmt"
 	"net/http"
 	"strings"
 )
@@ -18,6 +19,16 @@ func EngineOf(h http.Header) Engine {
 
 // isJava reports whether the engine uses Iceberg's Java library, as Spark, Flink and Trino do.
 func (e Engine) isJava() bool { return strings.HasPrefix(e.clientVersion, "Apache Iceberg ") }
+
+// isJavaBefore reports whether the engine uses a Java library older than 1.limit. A version that
+// doesn't parse counts as 1.9, because 1.9.0 calls itself "Apache Iceberg unspecified".
+func (e Engine) isJavaBefore(limit int) bool {
+	var major, minor int
+	if _, err := fmt.Sscanf(e.clientVersion, "Apache Iceberg %d.%d", &major, &minor); err != nil {
+		major, minor = 1, 9
+	}
+	return e.isJava() && (major < 1 || major == 1 && minor < limit)
+}
 
 func (e Engine) isDuckDB() bool { return strings.Contains(strings.ToLower(e.userAgent), "duckdb") }
 
@@ -51,6 +62,21 @@ func (e Engine) RenewsToken() bool { return e.isDuckDB() || e.isPyIceberg() }
 // Java 1.11 and 1.12 do this, in ErrorHandlers and SnapshotProducer. The result is true for all
 // versions.
 func (e Engine) DeletesAfterExpiredToken() bool { return e.isJava() }
+
+// DeletesAfterUnavailable reports whether the engine treats a commit's final 503 as a failure and
+// deletes the commit's files. Such an engine retries according to the status, but chooses its
+// exception according to the code in the body.
+//
+// Java does this before 1.10, in ErrorHandlers, and before 1.10.2 if the commit creates the table.
+// The result is true for all versions before 1.11.
+func (e Engine) DeletesAfterUnavailable() bool { return e.isJavaBefore(11) }
+
+// ResendsAfterBadGateway reports whether the engine resends a POST without a key after a 502, 503
+// or 504, but not after a 500 or a broken connection.
+//
+// Java 1.5.1 to 1.9.1 do this, in ExponentialHttpRequestRetryStrategy. The result is also true for
+// 1.5.0 and 1.9.2, which resend after neither a 500 nor a 502.
+func (e Engine) ResendsAfterBadGateway() bool { return e.isJavaBefore(10) && !e.isJavaBefore(5) }
 
 // TakesConflictAsFinal reports whether the engine treats every 409 as "already exists" or "commit
 // failed", but retries after a 503 with Retry-After.

@@ -205,12 +205,27 @@ func TestEngineQuirks(t *testing.T) {
 		"RepeatsWithoutKey":        iceberg.Engine.RepeatsWithoutKey,
 		"RenewsToken":              iceberg.Engine.RenewsToken,
 		"DeletesAfterExpiredToken": iceberg.Engine.DeletesAfterExpiredToken,
+		"DeletesAfterUnavailable":  iceberg.Engine.DeletesAfterUnavailable,
+		"ResendsAfterBadGateway":   iceberg.Engine.ResendsAfterBadGateway,
 		"TakesConflictAsFinal":     iceberg.Engine.TakesConflictAsFinal,
 		"HasFewRetries":            iceberg.Engine.HasFewRetries,
 		"EncodesSpaceAsPlus":       iceberg.Engine.EncodesSpaceAsPlus,
 	}
+	const (
+		java          = "DeletesAfterExpiredToken TakesConflictAsFinal HasFewRetries EncodesSpaceAsPlus"
+		oldJava       = java + " DeletesAfterUnavailable"
+		resendingJava = oldJava + " ResendsAfterBadGateway"
+	)
 	for _, c := range []struct{ userAgent, clientVersion, want string }{
-		{"Apache-HttpClient/5.6", "Apache Iceberg 1.12.0", "DeletesAfterExpiredToken TakesConflictAsFinal HasFewRetries EncodesSpaceAsPlus"},
+		{"Apache-HttpClient/5.6", "Apache Iceberg 2.0.0", java},
+		{"Apache-HttpClient/5.6", "Apache Iceberg 1.12.0", java},
+		{"Apache-HttpClient/5.6", "Apache Iceberg 1.11.0-SNAPSHOT (commit 0123456)", java},
+		{"Apache-HttpClient/5.5", "Apache Iceberg 1.10.1 (commit 0123456)", oldJava},
+		{"Apache-HttpClient/5.4", "Apache Iceberg 1.9.1 (commit 0123456)", resendingJava},
+		{"Apache-HttpClient/5.4", "Apache Iceberg unspecified (commit 0123456)", resendingJava},
+		{"Apache-HttpClient/5.3", "Apache Iceberg 1.5.2-amzn-0 (commit 0123456)", resendingJava},
+		{"Apache-HttpClient/5.2", "Apache Iceberg 1.4.3 (commit 0123456)", oldJava},
+		{"Apache-HttpClient/5.1", "Apache Iceberg 0.14.1 (commit 0123456)", oldJava},
 		{"duckdb/v1.4.1(linux_amd64) cli", "", "DeletesAfterAnyError RepeatsWithoutKey RenewsToken"},
 		{"duckdb/v1.5.5(linux_amd64) python/3.11", "", "DeletesAfterAnyError RepeatsWithoutKey RenewsToken"},
 		{"duckdb/v1.50.0(linux_amd64)", "", "RepeatsWithoutKey RenewsToken"},
@@ -221,7 +236,7 @@ func TestEngineQuirks(t *testing.T) {
 		engine := iceberg.EngineOf(http.Header{"User-Agent": {c.userAgent}, "X-Client-Version": {c.clientVersion}})
 		for name, has := range habits {
 			if got := has(engine); got != slices.Contains(strings.Fields(c.want), name) {
-				t.Errorf("User-Agent %q: %s = %t, want %t", c.userAgent, name, got, !got)
+				t.Errorf("User-Agent %q, version %q: %s = %t, want %t", c.userAgent, c.clientVersion, name, got, !got)
 			}
 		}
 	}
