@@ -54,6 +54,16 @@
 // When the catalog supports keys and DuckDB retries after a 401 or a timeout, the proxy reuses the
 // original request's key.
 //
+// # Older Java clients
+//
+// Java before 1.10.2 deletes a commit's files if the code in the last response's body is 503. When
+// the proxy returns 503 for a table commit from Java before 1.11, it keeps the status and
+// Retry-After, but sends an Iceberg error with code 500.
+//
+// Java 1.5 to 1.9.1 resends any request after a 502, 503 or 504. For a POST whose outcome is
+// unknown, it therefore gets 500 instead of the proxy's 502, unless the catalog's last response had
+// one of those statuses.
+//
 // # Testing an engine
 //
 // To test your engine behind the proxy, wrap the write command that you give "conform engine" in

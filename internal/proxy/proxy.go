@@ -2,8 +2,6 @@
 package proxy
 
 import (
-	"encoding/json"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -15,7 +13,6 @@ import (
 
 	"github.com/onceberg/onceberg/client"
 	"github.com/onceberg/onceberg/generated"
-	"github.com/onceberg/onceberg/runtime"
 )
 
 // Handler forwards engine requests to a catalog through a client.Transport.
@@ -70,11 +67,11 @@ func New(catalog *url.URL, options client.Options, log *slog.Logger) (*Handler, 
 func (p *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case p.origins.Check(r) != nil:
-		writeError(w, http.StatusForbidden, "ForbiddenException", "Cross-origin requests from web pages are not allowed")
+		writeError(w, r, http.StatusForbidden, "ForbiddenException", "Cross-origin requests from web pages are not allowed")
 	case !IsLoopback((&url.URL{Host: r.Host}).Hostname()):
-		writeError(w, http.StatusForbidden, "ForbiddenException", fmt.Sprintf("The host %.100q is not localhost or a loopback address", r.Host))
+		writeError(w, r, http.StatusForbidden, "ForbiddenException", fmt.Sprintf("The host %.100q is not localhost or a loopback address", r.Host))
 	case strings.HasPrefix(r.Header.Get("Authorization"), "AWS4-") || r.URL.Query().Has("X-Amz-Signature"):
-		writeError(w, http.StatusBadRequest, "BadRequestException",
+		writeError(w, r, http.StatusBadRequest, "BadRequestException",
 			"The proxy cannot forward SigV4 requests, because the signature covers the host; connect to the catalog directly")
 	default:
 		p.forward.ServeHTTP(w, r)
@@ -84,32 +81,4 @@ func (p *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // IsLoopback reports whether a host is localhost or a loopback address.
 func IsLoopback(host string) bool {
 	return strings.EqualFold(host, "localhost") || net.ParseIP(host).IsLoopback()
-}
-
-// writeFailure responds to a request that got no final response from the catalog.
-func (p *Handler) writeFailure(w http.ResponseWriter, r *http.Request, err error) {
-	p.log.Warn("request failed", "method", r.Method, "path", r.URL.EscapedPath(), "error", err)
-	message := "onceberg proxy: " + strings.TrimPrefix(err.Error(), "client: ")
-	failure, isFromRetries := errors.AsType[*client.Error](err)
-	switch {
-	case !isFromRetries:
-		writeError(w, http.StatusBadGateway, "ServiceFailureException", message)
-	// The engine may safely retry, which rechecks the table.
-	case errors.Is(err, client.ErrUnresolved):
-		writeError(w, http.StatusInternalServerError, runtime.TypeStateUnknown, message)
-	case failure.StateUnknown: // a 500 would make DuckDB retry
-		writeError(w, http.StatusBadGateway, runtime.TypeStateUnknown, message)
-	case errors.Is(err, client.ErrBodyTooLarge):
-		writeError(w, http.StatusRequestEntityTooLarge, "BadRequestException", message)
-	default:
-		w.Header().Set("Retry-After", "1")
-		writeError(w, http.StatusServiceUnavailable, "ServiceUnavailableException", message)
-	}
-}
-
-func writeError(w http.ResponseWriter, status int, errorType, message string) {
-	w.Header().Set("Content-Type", "application/json")
-	w.WriteHeader(status)
-	body := map[string]generated.ErrorModel{"error": {Code: int64(status), Type: errorType, Message: message}}
-	_ = json.NewEncoder(w).Encode(body) // the engine may have disconnected
 }

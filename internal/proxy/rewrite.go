@@ -23,8 +23,8 @@ func (p *Handler) rewriteRequest(r *httputil.ProxyRequest) {
 	r.Out.Header.Del("Accept-Encoding")    // let net/http negotiate gzip and decompress
 }
 
-// rewriteResponse keeps the engine pointed at the proxy, and stops web pages from reading
-// responses.
+// rewriteResponse keeps the engine pointed at the proxy, stops web pages from reading responses,
+// and keeps a 503 from making the engine delete files.
 func (p *Handler) rewriteResponse(response *http.Response) error {
 	response.Header.Del("Access-Control-Allow-Origin")
 	if target, err := response.Location(); err == nil && response.StatusCode/100 == 3 {
@@ -34,6 +34,7 @@ func (p *Handler) rewriteResponse(response *http.Response) error {
 		}
 		response.Header.Set("Location", "/"+path)
 	}
+	rewriteUnavailable(response)
 	if response.StatusCode == http.StatusOK && response.Request.Method == http.MethodGet && strings.HasSuffix(response.Request.URL.Path, "/v1/config") {
 		return p.rewriteConfig(response)
 	}
