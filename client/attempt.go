@@ -108,7 +108,10 @@ func (l *retryLoop) sendFiltered(conns *connectionFilter) (a attempt) {
 	trace := conns.trace()
 	trace.WroteHeaders = func() { sent.Add(1) }
 	ctx, cancel := context.WithCancelCause(httptrace.WithClientTrace(l.request.Context(), trace))
-	if l.keyed {
+	// An old timestamp doesn't show that the key was used before, so its first attempt goes ahead,
+	// including any resend by Base after a 401 or a redirect.
+	allowsExpiredKey := l.startsExpired && l.attempts == 1
+	if l.keyed && !allowsExpiredKey {
 		ctx = httptrace.WithClientTrace(ctx, l.expiryTrace(cancel))
 	}
 	// The timeout ends with this call, because streaming a large response may take longer.

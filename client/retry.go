@@ -31,6 +31,9 @@ type retryLoop struct {
 	expires  time.Time     // when the key expires
 	// hasCallerKey is true if the caller supplied the key, and so may have sent it before.
 	hasCallerKey bool
+	// startsExpired is true if the request's own key has an expired timestamp, and no earlier call
+	// with it is known to have ended with an unknown outcome.
+	startsExpired bool
 	// mayHaveApplied is true if any attempt may have been applied.
 	mayHaveApplied bool
 	// unprotected is true if an earlier call may have been applied but the server has no record of
@@ -74,8 +77,10 @@ func (t *Transport) newRetryLoop(r *http.Request, op *runtime.Operation, lifetim
 		}
 		// A key that predates the Transport may have been used by an earlier process.
 		mayBeFromEarlierProcess := l.keyed && created.UnixMilli() < t.created.UnixMilli()
-		l.mayHaveApplied = t.unknownKeys.has(l.key) || mayBeFromEarlierProcess
+		hasUnknownOutcome := t.unknownKeys.has(l.key)
+		l.mayHaveApplied = hasUnknownOutcome || mayBeFromEarlierProcess
 		l.unprotected = l.mayHaveApplied && !now.Before(l.expires)
+		l.startsExpired = l.keyExpired(now) && !hasUnknownOutcome
 	}
 	return l
 }
