@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptrace"
 	"strings"
@@ -144,10 +145,17 @@ func (l *retryLoop) sendFiltered(conns *connectionFilter) (a attempt) {
 func (l *retryLoop) expiryTrace(cancel context.CancelCauseFunc) *httptrace.ClientTrace {
 	var wasSent atomic.Bool
 	wasSent.Store(l.attempts > 1)
+	var canceledConn atomic.Pointer[net.Conn] // held until its protocol is known
 	return &httptrace.ClientTrace{
 		WroteHeaderField: func(name string, _ []string) {
 			if strings.EqualFold(name, l.op.KeyHeader) { // Base may also send its own requests
 				wasSent.Store(true)
+			}
+			// HTTP/1 writes the request before it notices the cancellation. HTTP/2 doesn't, and
+			// other requests share its connection.
+			conn := canceledConn.Swap(nil)
+			if conn != nil && !isHTTP2Field(name) {
+				_ = (*conn).Close()
 			}
 		},
 		GotConn: func(info httptrace.GotConnInfo) {
@@ -155,9 +163,7 @@ func (l *retryLoop) expiryTrace(cancel context.CancelCauseFunc) *httptrace.Clien
 				return
 			}
 			cancel(ErrLifetime)
-			if !hasNegotiatedHTTP2(info) {
-				_ = info.Conn.Close() // HTTP/1 writes the request before it notices the cancellation
-			}
+			canceledConn.Store(&info.Conn)
 		},
 	}
 }

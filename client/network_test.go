@@ -101,6 +101,112 @@ func TestExpiredKeyIsNotResentByNetHTTP(t *testing.T) {
 	})
 }
 
+// resendingBase resends a request once after a 401 or a 307, with a token or to the new location.
+type resendingBase struct{ *http.Transport }
+
+func (b resendingBase) RoundTrip(r *http.Request) (*http.Response, error) {
+	response, err := b.Transport.RoundTrip(r)
+	if err != nil || response.StatusCode != http.StatusUnauthorized && response.StatusCode != http.StatusTemporaryRedirect {
+		return response, err
+	}
+	_ = response.Body.Close()
+	r = r.Clone(r.Context())
+	r.Header.Set("Authorization", "Bearer renewed")
+	if location, err := response.Location(); err == nil {
+		r.URL = location
+	}
+	return b.Transport.RoundTrip(r)
+}
+
+// Base may resend a key that the caller passed in already expired, but not one that expired since,
+// or one whose earlier request may have been applied. Other requests are unaffected either way.
+func TestExpiredKeyResentByBase(t *testing.T) {
+	t.Parallel()
+	const oldKey = "00000000-0000-7000-8000-000000000001"
+	for name, test := range map[string]struct {
+		key          string
+		status       int
+		sleep        time.Duration // before the first response
+		failsEarlier bool
+		wantErr      error
+	}{
+		"old key, 401":            {key: oldKey, status: 401},
+		"old key, redirect":       {key: oldKey, status: 307},
+		"old key, unknown state":  {key: oldKey, status: 401, failsEarlier: true, wantErr: client.ErrLifetime},
+		"generated key":           {status: 401},
+		"generated key expires":   {status: 401, sleep: time.Hour, wantErr: client.ErrLifetime},
+		"key without a timestamp": {key: "mine", status: 401},
+		"caller's key expires":    {key: "mine", status: 307, sleep: time.Hour, wantErr: client.ErrLifetime},
+	} {
+		for _, isHTTP2 := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s, HTTP2=%t", name, isHTTP2), func(t *testing.T) {
+				t.Parallel()
+				synctest.Test(t, func(t *testing.T) {
+					protocols := &http.Protocols{}
+					protocols.SetHTTP1(!isHTTP2)
+					protocols.SetUnencryptedHTTP2(isHTTP2)
+					clock := &fakeClock{now: time.Now()}
+					dropEnded := make(chan struct{})
+					var resends atomic.Int32
+					url := pipenet.Serve(t, &http.Server{Protocols: protocols, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+						switch {
+						case r.Method == http.MethodGet:
+							<-dropEnded
+						case r.URL.Query().Has("fail"):
+							w.WriteHeader(http.StatusBadGateway)
+						case r.Header.Get("Authorization") == "":
+							clock.advance(test.sleep)
+							w.Header().Set("Location", r.URL.Path+"?moved")
+							w.WriteHeader(test.status)
+						default:
+							resends.Add(1)
+							w.WriteHeader(http.StatusNoContent)
+						}
+					})})
+					network := &http.Transport{DialContext: pipenet.Dial, Protocols: protocols}
+					transport := newNetworkTransport(t, network, func(o *client.Options) {
+						o.Base = resendingBase{network}
+						o.Clock = clock
+						o.KeyLifetime = 30 * time.Minute
+					})
+					drop := func(query string) error {
+						request := newRequest(t, http.MethodDelete, url+"/v1/namespaces/db"+query, "")
+						if test.key != "" {
+							request.Header.Set("Idempotency-Key", test.key)
+						}
+						_, err := transport.RoundTrip(request)
+						return err
+					}
+
+					readErr := make(chan error, 1)
+					read := newRequest(t, http.MethodGet, url+"/v1/namespaces", "")
+					go func() {
+						_, err := transport.RoundTrip(read)
+						readErr <- err
+					}()
+					synctest.Wait()
+					if test.failsEarlier {
+						if err := drop("?fail"); !client.IsStateUnknown(err) {
+							t.Errorf("earlier drop: error = %v, want an unknown state", err)
+						}
+					}
+					err := drop("")
+					synctest.Wait()
+					close(dropEnded)
+
+					wasResent := resends.Load() > 0
+					if !errors.Is(err, test.wantErr) || wasResent != (test.wantErr == nil) {
+						t.Errorf("drop: error = %v after %d resends, want %v", err, resends.Load(), test.wantErr)
+					}
+					if err := <-readErr; err != nil {
+						t.Errorf("concurrent read: %v", err)
+					}
+				})
+			})
+		}
+	}
+}
+
 // If no connection could be opened, the mutation was not applied.
 func TestConnectionRefused(t *testing.T) {
 	t.Parallel()
