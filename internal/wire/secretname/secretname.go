@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 )
 
 // secretWords are substrings that mark a setting's name as secret. Matching too much drops a
@@ -66,14 +67,50 @@ func Matches(name string) bool {
 	return false
 }
 
-// settingName matches Iceberg and Hadoop settings, and other dotted names with a secret-like
-// ending.
-var settingName = regexp.MustCompile(`(?i)^(s3a?|gcs|gcp|adls|azure|aws|oss|ecs|hf|fs|hadoop|client|rest|header|jdbc)\.[\w.-]+$|` +
-	`^[\w.-]+\.[\w-]*(token|secret|password|passwd|passphrase|credentials?|key|ur[il])$`)
+// settingPrefixes are the first segments of Iceberg and Hadoop settings, and settingSuffixes are
+// the secret-like endings of other dotted names. hasSettingAffix needs plain ASCII words.
+var (
+	settingPrefixes = []string{
+		"s3", "s3a", "gcs", "gcp", "adls", "azure", "aws", "oss", "ecs", "hf", "fs", "hadoop",
+		"client", "rest", "header", "jdbc",
+	}
+	settingSuffixes = []string{
+		"token", "secret", "password", "passwd", "passphrase", "credential", "credentials", "key",
+		"uri", "url",
+	}
+)
+
+// settingName matches dotted names with one of settingPrefixes or settingSuffixes.
+var settingName = regexp.MustCompile(`(?i)^(` + strings.Join(settingPrefixes, "|") + `)\.[\w.-]+$|` +
+	`^[\w.-]+\.[\w-]*(` + strings.Join(settingSuffixes, "|") + `)$`)
 
 // IsSetting reports whether name looks like a setting that may hold a secret, even outside a
 // settings map. A dot is not enough: tokenizer.json is a file, and session.example.com is a host.
-func IsSetting(name []byte) bool { return bytes.IndexByte(name, '.') > 0 && settingName.Match(name) }
+func IsSetting(name []byte) bool {
+	dot := bytes.IndexByte(name, '.')
+	if dot <= 0 {
+		return false
+	}
+	// The expression is too slow to run on every key of every snapshot summary. Only it can judge a
+	// non-ASCII name, though, because it folds the multibyte U+212A and U+017F to "k" and "s".
+	mayMatch := hasSettingAffix(name, dot) || slices.ContainsFunc(name, isNonASCII)
+	return mayMatch && settingName.Match(name)
+}
+
+// hasSettingAffix reports whether an ASCII name, whose first dot is at the given index, has one of
+// settingPrefixes or settingSuffixes in any case.
+func hasSettingAffix(name []byte, dot int) bool {
+	isPrefix := func(word string) bool {
+		return len(word) == dot && bytes.EqualFold(name[:dot], []byte(word))
+	}
+	isSuffix := func(word string) bool {
+		start := len(name) - len(word)
+		return start > dot && bytes.EqualFold(name[start:], []byte(word))
+	}
+	return slices.ContainsFunc(settingPrefixes, isPrefix) || slices.ContainsFunc(settingSuffixes, isSuffix)
+}
+
+func isNonASCII(c byte) bool { return c >= utf8.RuneSelf }
 
 // url.Parse can't find these parts in JDBC URLs. A user name without a password is not a secret: in
 // abfss://container@account, it is the container.

@@ -1,7 +1,10 @@
 package secretname_test
 
 import (
+	"math/rand/v2"
 	"os"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -48,6 +51,80 @@ func TestPerColumnProperties(t *testing.T) {
 			t.Errorf("Matches(%q) = %t, want %t", name, got, want)
 		}
 	}
+}
+
+// IsSetting skips its expression for most names, and a name that it skips wrongly could put a
+// secret in the database.
+func TestIsSettingEqualsPlainExpression(t *testing.T) {
+	t.Parallel()
+	plain := regexp.MustCompile(`(?i)^(s3a?|gcs|gcp|adls|azure|aws|oss|ecs|hf|fs|hadoop|client|rest|header|jdbc)\.[\w.-]+$|` +
+		`^[\w.-]+\.[\w-]*(token|secret|password|passwd|passphrase|credentials?|key|ur[il])$`)
+	random := rand.New(rand.NewPCG(1, 1))
+	type kind struct{ isASCII, isSetting bool }
+	counts := map[kind]int{}
+	for range 30_000 {
+		name := randomName(random)
+		want := strings.IndexByte(name, '.') > 0 && plain.MatchString(name)
+		if got := secretname.IsSetting([]byte(name)); got != want {
+			t.Fatalf("IsSetting(%+q) = %t, want %t", name, got, want)
+		}
+		isASCII := !strings.ContainsFunc(name, func(r rune) bool { return r > 0x7f })
+		counts[kind{isASCII, want}]++
+	}
+	for _, k := range []kind{{true, true}, {true, false}, {false, true}, {false, false}} {
+		if counts[k] < 500 {
+			t.Errorf("only %d names are %+v; the generator needs to produce more", counts[k], k)
+		}
+	}
+}
+
+var (
+	firstWords = strings.Fields("s3 s3a gcs gcp adls azure aws oss ecs hf fs hadoop client rest header jdbc")
+	lastWords  = strings.Fields("token secret password passwd passphrase credential credentials key uri url")
+	otherWords = []string{"", "a", "spark", "app.id", "write.parquet", "x-y_1", "tokenizer", "key", "s3"}
+	separators = []string{".", ".", ".", ".", "..", "-", "_", ""}
+	// strays includes the runes that fold to ASCII, some that only seem to, and invalid UTF-8.
+	strays = []string{
+		"a", "s", "3", ".", "-", "_", "/", ":", " ", "\n", "\r\n", "\x00", "\x0e", "\x13", "\x7f",
+		"\u212a", "\u017f", "\u0130", "\u0131", "\u00df", "\uff0e", "\ufffd", "\x80", "\xff", "\xe2\x84",
+	}
+	folds = map[byte]string{'k': "\u212a", 's': "\u017f"}
+)
+
+// randomName returns a setting's name or a near miss.
+func randomName(random *rand.Rand) string {
+	pick := func(words []string) string { return words[random.IntN(len(words))] }
+	name := pick([]string{pick(firstWords), pick(otherWords)}) + pick(separators)
+	if random.IntN(2) == 0 {
+		name += pick(otherWords) + pick(separators)
+	}
+	name += pick([]string{pick(lastWords), pick(otherWords)})
+
+	var chars []string
+	for _, c := range []byte(name) {
+		switch n := random.IntN(8); {
+		case n == 0:
+			chars = append(chars, strings.ToUpper(string(c)))
+		case n == 1 && folds[c] != "":
+			chars = append(chars, folds[c])
+		default:
+			chars = append(chars, string(c))
+		}
+	}
+
+	for range random.IntN(3) {
+		at := random.IntN(len(chars) + 1)
+		end := min(at+1, len(chars))
+		switch random.IntN(3) {
+		case 0:
+			chars = slices.Insert(chars, at, pick(strays))
+		case 1:
+			chars = slices.Replace(chars, at, end, pick(strays))
+		default:
+			chars = slices.Delete(chars, at, end)
+		}
+	}
+	return strings.Join(chars, "")
 }
 
 func TestInURL(t *testing.T) {
