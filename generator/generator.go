@@ -76,8 +76,8 @@ func Analyze(spec []byte, c Config) (*Analysis, error) { return Settings{Config:
 func (c Settings) Analyze(spec []byte) (*Analysis, error) { return analyze(spec, c, false) }
 
 // AnalyzeForComparison is like [Analyze], but for one side of a spec comparison. It uses only
-// the settings for operation selection, Go types, validation, keys, rules and overlays.
-// Operations in c.Only and overlay targets may be missing from the spec.
+// the settings for operation selection, Go types, validation, keys, rules, secrets and overlays.
+// The spec may lack the operations in c.Only, the secret and stored fields, and overlay targets.
 func AnalyzeForComparison(spec []byte, c Config) (*Analysis, error) {
 	return Settings{Config: c}.AnalyzeForComparison(spec)
 }
@@ -106,10 +106,18 @@ func (c Settings) AnalyzeForComparison(spec []byte) (*Analysis, error) {
 		return nil, c.Source.NameInError(err)
 	}
 	a, err := analyze(spec, used, true)
-	if err == nil && len(c.Only) > 0 {
+	if err != nil {
+		return nil, err
+	}
+	// These lists are applied afterward, because analyze rejects a name that the spec lacks.
+	if len(c.SecretFields)+len(c.StoredFields) > 0 {
+		lists := plan.Options{SecretFields: c.SecretFields, StoredFields: c.StoredFields}
+		a.Plan.UpdateSecrets(a.simplified(), a.Repaired, lists)
+	}
+	if len(c.Only) > 0 {
 		a.Read.RemoveUnusedComponents()
 	}
-	return a, err
+	return a, nil
 }
 
 func analyze(spec []byte, c Settings, allowMissing bool) (*Analysis, error) {
@@ -175,12 +183,17 @@ func (a *Analysis) repair() (repair.Result, error) {
 	return result, nil
 }
 
+// simplified returns a copy of a.Read in the spelling that package plan expects.
+func (a *Analysis) simplified() *document.Document {
+	plain := a.Read.Clone()
+	spelling.Simplify(plain, a.config.Models == 2)
+	return plain
+}
+
 // plan sets a.Plan.
 func (a *Analysis) plan(skipInvalidRules bool) (err error) {
 	c := a.config
-	plain := a.Read.Clone()
-	spelling.Simplify(plain, c.Models == 2)
-	a.Plan, err = plan.Build(plain, a.Repaired, plan.Options{
+	a.Plan, err = plan.Build(a.simplified(), a.Repaired, plan.Options{
 		Header: c.Header, Also: c.Also, Except: c.Except, SecretFields: c.SecretFields, StoredFields: c.StoredFields,
 		ComparedHeaders: c.ComparedHeaders, IgnoredHeaders: c.IgnoredHeaders, Rules: c.Rules, SkipInvalidRules: skipInvalidRules,
 		Validate: c.ValidateRequests, Raw: c.Raw, Optional: c.Optional, TableOnly: c.Router == setting.RouterNone, Source: c.Source,

@@ -231,6 +231,65 @@ func TestBriefDiff(t *testing.T) {
 	}
 }
 
+func TestDiffNamesUnstoredFields(t *testing.T) {
+	t.Parallel()
+	const (
+		key      = "{name: Idempotency-Key, in: header, schema: {type: string}}"
+		lease    = "properties: {id: {type: string}, lease-token: {type: string}}"
+		settings = "config: {additionalProperties: {type: string}}"
+		tokens   = "a-token: {}, b-token: {}, c-token: {}, d-token: {}, e-token: {}"
+		five     = "/a-token, /b-token, /c-token, /d-token, /e-token"
+	)
+	requiredKey := strings.Replace(key, "in:", "required: true, in:", 1)
+	without := readText(t, payments)
+	with := func(parameter, schema string) string {
+		operation := "  /ids: {post: {operationId: allocateIds, parameters: [" + parameter + "], " +
+			"responses: {'200': {description: ok, content: {application/json: {schema: {" + schema + "}}}}}}}\n"
+		return strings.Replace(without, "paths:\n", "paths:\n"+operation, 1)
+	}
+	asDefault := strings.Replace(with(key, lease), "'200'", "default", 1)
+	for name, c := range map[string]struct{ old, new, flags, want string }{
+		"new with a key":       {without, with(key, lease), "", "/lease-token"},
+		"gains a key":          {with("", lease), with(key, lease), "", "/lease-token"},
+		"gains a required key": {with("", lease), with(requiredKey, lease), "", "/lease-token"},
+		"new under also":       {without, with("", lease), "--also=allocateIds", "/lease-token"},
+		"nested":               {without, with(key, "type: array, items: {"+lease+"}"), "", "/*/lease-token"},
+		"the whole body":       {without, with(key, "type: string, format: password"), "", "the response body"},
+		"five and settings":    {without, with(key, "properties: {"+tokens+", "+settings+"}"), "", five},
+		"six":                  {without, with(key, "properties: {"+tokens+", f-token: {}}"), "", five + " and 1 more"},
+		"secret-fields":        {without, with(key, lease), "--secret-fields=id", "/id, /lease-token"},
+		"stored-fields":        {without, with(key, lease), "--stored-fields=lease-token", ""},
+		"stale secret-fields":  {without, with(key, lease), "--secret-fields=gone,id", "/id, /lease-token"},
+		"default response":     {without, asDefault, "--secret-fields=id", "/id, /lease-token"},
+		"only settings":        {without, with(key, "properties: {"+settings+"}"), "", ""},
+		"no secrets":           {without, with(key, "type: string"), "", ""},
+		"excepted":             {without, with(key, lease), "--except=allocateIds", ""},
+		"new without a key":    {without, with("", lease), "", ""},
+		"key becomes required": {with(key, lease), with(requiredKey, lease), "", ""},
+		"loses the key":        {with(key, lease), with("", lease), "", ""},
+		"removed":              {with(key, lease), without, "", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			old := filepath.Join(t.TempDir(), "old.yaml")
+			if err := os.WriteFile(old, []byte(c.old), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			want := ""
+			if c.want != "" {
+				want = "allocateIds doesn't store: " + c.want
+			}
+			for _, brief := range []string{"--brief=false", "--brief"} {
+				r := gen(c.new, append([]string{"diff", brief, old, "-"}, strings.Fields(c.flags)...)...)
+				got := regexp.MustCompile(".*doesn't store.*").FindString(r.stdout)
+				if r.code != exitOK || got != want {
+					t.Errorf("gen diff %s = %+v, want the line %q", brief, r, want)
+				}
+			}
+		})
+	}
+}
+
 func TestHelp(t *testing.T) {
 	t.Parallel()
 	names := []string{"generate", "check", "report", "diff", "import", "init", "vendor"}
@@ -252,7 +311,7 @@ func TestHelpListsOnlyFlagsWithAnEffect(t *testing.T) {
 	t.Parallel()
 	for command, want := range map[string]string{
 		"init": "dir generate help router spec", "vendor": "help", "import": "from help out source", "spec import": "from help out path repository revision",
-		"diff": "brief exit-code format help also config except go-names header models only optional overlays raw router rules validate",
+		"diff": "brief exit-code format help also config except go-names header models only optional overlays raw router rules secret-fields stored-fields validate",
 	} {
 		for _, args := range []string{command + " --help", "help " + command} {
 			var listed []string

@@ -21,6 +21,15 @@ const (
 	maxCoarseVisits = 200
 )
 
+// UpdateSecrets recomputes each operation's Secrets with opts.SecretFields and opts.StoredFields,
+// and changes nothing else. Unlike [Build], it ignores names that the original spec lacks.
+func (p *Plan) UpdateSecrets(original, repaired *document.Document, opts Options) {
+	b := &builder{read: original, doc: repaired, opts: opts, index: newSecretIndex(original, opts)}
+	for i, op := range p.Operations {
+		p.Operations[i].Secrets = b.findSecrets(operationPointer(op))
+	}
+}
+
 // findSecrets returns the secret fields in an operation's success responses. If there are too many,
 // it returns their enclosing objects instead, at the deepest level that stays within the limit.
 func (b *builder) findSecrets(op document.Pointer) []Secret {

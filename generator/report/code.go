@@ -112,6 +112,22 @@ func (c KeyChange) describe(source generator.Source, otherHeaders []string) stri
 	return c.Operation + ": the key becomes " + c.New
 }
 
+// unstoredFields lists the first few response fields that op's records omit, or returns "" if there
+// are none. It skips maps of settings, which lose only their secret entries.
+func unstoredFields(op plan.Operation) string {
+	const limit = 5
+	var fields []string
+	for _, secret := range op.Secrets {
+		if !secret.Entries {
+			fields = append(fields, cmp.Or(secret.Pointer, "the response body"))
+		}
+	}
+	if len(fields) > limit {
+		return fmt.Sprintf("%s and %d more", strings.Join(fields[:limit], ", "), len(fields)-limit)
+	}
+	return strings.Join(fields, ", ")
+}
+
 // compareSymbols returns the changes between two packages, breaking ones first.
 func compareSymbols(before, after map[string]symbol) []GoChange {
 	changes := []GoChange{}
@@ -188,6 +204,10 @@ func (d Diff) writeCode(w io.Writer, brief bool) {
 	for _, c := range d.Keys {
 		op, _ := index.Find(c.Operation)
 		keys = append(keys, c.describe(d.source, keyheader.Others(op)))
+		hadKey := c.Old != "" && c.Old != "none"
+		if fields := unstoredFields(op); op.Idempotent && !hadKey && fields != "" {
+			keys = append(keys, op.ID+" doesn't store: "+fields)
+		}
 	}
 	breaking := d.breakingGoChanges()
 	otherTitle, others := "Other Go changes", d.goSection(d.Go[breaking:])
