@@ -101,7 +101,7 @@ func (p *Plan) findFiles(ctx context.Context, data []manifest) (*fileList, error
 // same one.
 func (p *Plan) addResidual(ctx context.Context, files *fileList, e *entry) (int, error) {
 	const overhead = 160
-	evaluate, results := e.spec.partitionEvaluator(e.partition), binary.AppendVarint(nil, int64(e.spec.id))
+	evaluate, results := e.spec.partitionEvaluator(e.partition, true), binary.AppendVarint(nil, int64(e.spec.id))
 	filter := p.filter.root.residual(func(c *comparison) outcomes {
 		result := evaluate(c)
 		results = append(results, byte(slices.Index([]outcomes{{match: true}, {fail: true}, {match: true, fail: true}}, result)+1))
@@ -155,7 +155,8 @@ func (p *Plan) selectEntry(m manifest, spec *partitioning, read iceberg.Manifest
 		r.cautious = isDelete
 		return c.outcomesFor(r)
 	}
-	if !p.filter.root.mayMatch(spec.partitionEvaluator(partition), false) || !p.filter.root.mayMatch(byStatistics, false) {
+	byPartition := spec.partitionEvaluator(partition, m.cautious)
+	if !p.filter.root.mayMatch(byPartition, false) || !p.filter.root.mayMatch(byStatistics, false) {
 		return nil
 	}
 	e := &entry{file: file, spec: spec, stats: stats, partition: partition, sequence: read.SequenceNum()}

@@ -46,6 +46,10 @@ type manifest struct {
 	iceberg.ManifestFile
 	// addedBy, if non-nil, restricts the scan to files added by that snapshot.
 	addedBy *int64
+	// cautious lets null and NaN partitions match inequalities. Java's planner returns such files
+	// and its overwrites delete them, so omitting them would lose rows. It is false for a data
+	// manifest that Java skips, which is read only in case its summaries omit values.
+	cautious bool
 }
 
 // files returns the file count according to the manifest list. Old lists don't have one.
@@ -195,9 +199,11 @@ func (p *Plan) findManifests(ctx context.Context, files iceio.IO, snapshot *tabl
 		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return nil, err
 		}
-		if p.filter.root.mayMatch(spec.manifestEvaluator(file), false) {
-			found = append(found, manifest{file, addedBy})
+		if !p.filter.root.mayMatch(spec.manifestEvaluator(file, possibleRange), false) {
+			continue
 		}
+		cautious := !isData || p.filter.root.mayMatch(spec.manifestEvaluator(file, statedRange), false)
+		found = append(found, manifest{file, addedBy, cautious})
 	}
 	return found, nil
 }

@@ -109,13 +109,13 @@ func (p *partitioning) isUnpartitioned() bool {
 }
 
 // manifestEvaluator returns the evaluator for the rows in a manifest.
-func (p *partitioning) manifestEvaluator(manifest iceberg.ManifestFile) evaluator {
+func (p *partitioning) manifestEvaluator(manifest iceberg.ManifestFile, rangeOf func(iceberg.Type, iceberg.FieldSummary) valueRange) evaluator {
 	summaries := manifest.Partitions()
 	return p.evaluator(func(position int) valueRange {
 		if len(summaries) != len(p.fields) {
 			return anyValue
 		}
-		r := rangeOfSummary(p.fields[position].valueType, summaries[position])
+		r := rangeOf(p.fields[position].valueType, summaries[position])
 		// A planned file needs all of its deletes.
 		r.cautious = manifest.ManifestContent() == iceberg.ManifestContentDeletes
 		return r
@@ -123,13 +123,16 @@ func (p *partitioning) manifestEvaluator(manifest iceberg.ManifestFile) evaluato
 }
 
 // partitionEvaluator returns the evaluator for the rows in a partition, whose values are keyed by
-// field ID.
-func (p *partitioning) partitionEvaluator(values map[int]any) evaluator {
+// field ID. For cautious, see [valueRange].
+func (p *partitioning) partitionEvaluator(values map[int]any, cautious bool) evaluator {
 	return p.evaluator(func(position int) valueRange {
-		if value, ok := values[p.fields[position].FieldID]; ok {
-			return rangeOfValue(p.fields[position].valueType, value)
+		value, ok := values[p.fields[position].FieldID]
+		if !ok {
+			return anyValue
 		}
-		return anyValue
+		r := rangeOfValue(p.fields[position].valueType, value)
+		r.cautious = cautious
+		return r
 	})
 }
 

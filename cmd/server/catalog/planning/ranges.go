@@ -56,22 +56,30 @@ func (r valueRange) overlaps(o valueRange) bool {
 	return r.null && o.null || r.nan && o.nan || r.other && o.other && !isBelow(r, o) && !isBelow(o, r)
 }
 
-// rangeOfSummary returns the range of a partition field in a manifest.
-func rangeOfSummary(t iceberg.Type, summary iceberg.FieldSummary) valueRange {
-	// Java omits the bounds only if all values are null or NaN, but DuckDB and ClickHouse always
-	// omit them for some types.
-	r := valueRange{null: summary.ContainsNull, other: true}
+// statedRange returns the range of a partition field in a manifest, taking its summary at face
+// value, as Java does: without bounds, all values are null or NaN.
+func statedRange(t iceberg.Type, summary iceberg.FieldSummary) valueRange {
+	r := valueRange{null: summary.ContainsNull, nan: isFloat(t) && (summary.ContainsNaN == nil || *summary.ContainsNaN)}
+	r.other = summary.LowerBound != nil || summary.UpperBound != nil || !r.null && !r.nan
 	r.setBounds(t, summary.LowerBound, summary.UpperBound)
+	return r
+}
+
+// possibleRange widens [statedRange] to include the values that some writers don't report.
+func possibleRange(t iceberg.Type, summary iceberg.FieldSummary) valueRange {
+	r := statedRange(t, summary)
+	// DuckDB and ClickHouse always omit the bounds for some types.
+	r.other = true
 	// DuckDB reports no NaN even when it writes one as a bound, which setBounds discards.
 	hasBounds := r.lower != nil && r.upper != nil
-	r.nan = isFloat(t) && (summary.ContainsNaN == nil || *summary.ContainsNaN || !hasBounds)
+	r.nan = r.nan || isFloat(t) && !hasBounds
 	return r
 }
 
 // rangeOfValue returns the range that contains a single partition value.
 func rangeOfValue(t iceberg.Type, value any) valueRange {
 	if value == nil {
-		return valueRange{null: true, cautious: true}
+		return valueRange{null: true}
 	}
 	value, ok := canonicalValue(value, t)
 	if !ok {
@@ -80,7 +88,7 @@ func rangeOfValue(t iceberg.Type, value any) valueRange {
 	if k, ok := keyOf(value); ok {
 		return valueRange{other: true, lower: &k, upper: &k}
 	}
-	return valueRange{nan: true, cautious: true}
+	return valueRange{nan: true}
 }
 
 // statistics caches a file's column statistics. iceberg-go copies them on every call, so they are

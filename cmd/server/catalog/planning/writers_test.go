@@ -119,7 +119,7 @@ func (f writerForm) files(t testing.TB) map[string][]byte {
 }
 
 func writerForms() map[string]writerForm {
-	const noValue, noDeletes = `no valid value for partition field "c"`, "1 data file, has deletes: false"
+	const noValue, noDeletes, noFiles = `no valid value for partition field "c"`, "1 data file, has deletes: false", "0 data file"
 	var (
 		isA       = predicate("eq", "c", `,"value":"a"`)
 		nan       = edits{`1000,"type":["null","string"]`, `1000,"type":"double"`, `"a"`, `"NaN"`}
@@ -132,6 +132,10 @@ func writerForms() map[string]writerForm {
 		dropped   = edits{`{"id":1`, `{"id":2`}
 		void      = edits{"identity", "void"}
 		binary    = edits{`"string"`, `"binary"`}
+		double    = edits{`"string"`, `"double"`}
+		onlyNaN   = nullValue.and("true", "false")
+		belowB    = predicate("lt", "c", `,"value":"b"`)
+		aboveOne  = predicate("gt", "c", `,"value":1`)
 	)
 	// fixed gives c a type that another field defines.
 	fixed := func(name, reference string) edits {
@@ -144,7 +148,7 @@ func writerForms() map[string]writerForm {
 		"Java":                        {},
 		"another partition":           {deletes: edits{`"a"`, `"b"`}, want: noDeletes},
 		"no bounds":                   {list: nullValue, filter: isA},
-		"other bounds":                {list: edits{`"a"`, `"b"`}, filter: isA, want: "0 data file"},
+		"other bounds":                {list: edits{`"a"`, `"b"`}, filter: isA, want: noFiles},
 		"other record names":          {list: edits{"manifest_file", "root", "r508", "element0"}, data: edits{"r2", "data-file"}},
 		"reserved record names":       {list: edits{"r508", "record"}, data: edits{"r2", "array"}},
 		"swapped record names":        {list: edits{"r508", "a.manifest_file", `"manifest_file"`, `"r508","namespace":"b"`}},
@@ -159,8 +163,19 @@ func writerForms() map[string]writerForm {
 			version: "1", want: noDeletes,
 		},
 
+		"only null, <":         {list: nullValue, data: nullValue, filter: belowB, want: noFiles},
+		"only null, not >":     {list: nullValue, data: nullValue, filter: `{"type":"not","child":` + predicate("gt", "c", `,"value":"b"`) + "}", want: noFiles},
+		"only null, truncated": {table: edits{"identity", "truncate[1]"}, list: nullValue, data: nullValue, filter: belowB, want: noFiles},
+		"only null, < or null": {list: nullValue, data: nullValue, deletes: nullValue, filter: `{"type":"or","left":` + belowB + `,"right":` + predicate("is-null", "c", "") + "}"},
+		"only NaN, >":          {table: double, list: onlyNaN, data: nan, deletes: nan, filter: aboveOne, want: noFiles},
+		"only NaN, <=":         {table: double, list: onlyNaN, data: nan, deletes: nan, filter: predicate("lt-eq", "c", `,"value":1`), want: noFiles},
+		"no bounds, <":         {list: nullValue, filter: belowB},
+		"null among values, <": {data: nullValue, deletes: nullValue, filter: belowB},
+		"NaN among values, >":  {table: double, data: nan, deletes: nan, filter: aboveOne},
+		"only null deletes, <": {list: edits{listedDeletes, strings.ReplaceAll(listedDeletes, `"a"`, "null")}, data: nullValue, deletes: nullValue, filter: belowB},
+
 		"NaN that the summary denies": {
-			table: edits{`"string"`, `"double"`}, data: nan, deletes: nan, filter: predicate("is-nan", "c", ""),
+			table: double, data: nan, deletes: nan, filter: predicate("is-nan", "c", ""),
 			list: edits{`{"name":"lower_bound"`, `{"name":"contains_nan","type":"boolean"},{"name":"lower_bound"`, "true", `true,"contains_nan":false`},
 		},
 		"a missing data value":           {data: otherID, want: noValue},
@@ -171,7 +186,7 @@ func writerForms() map[string]writerForm {
 		"a missing value, older deletes": {list: edits{`"sequence_number":2`, `"sequence_number":1`}, data: otherID, deletes: equality, want: noDeletes},
 		"missing values, delete by path": {data: otherID, deletes: otherID.and(`file":null`, `file":"/w/1.parquet"`)},
 		"null values":                    {data: nullValue, deletes: nullValue},
-		"NaN":                            {table: edits{`"string"`, `"double"`}, data: nan, deletes: nan},
+		"NaN":                            {table: double, data: nan, deletes: nan},
 		"a void field":                   {table: void, deletes: otherID},
 		"a dropped column":               {table: dropped, deletes: equality},
 		"a dropped column's lost value":  {table: dropped, deletes: nullValue},
