@@ -130,6 +130,7 @@ func TestBoundsAndPartitions(t *testing.T) {
 		"rounded up before 1970":  {oneFile{"date", "month", "", "", 0, "", ""}, "eq", `"1969-12-15"`, `"1969-11-15"`, `0`},
 		"year 10000":              {oneFile{"date", "day", "", "", 2932897, "", ""}, "gt", `"9999-12-31"`, `"+10000-01-01"`, `"+10000-01-01"`},
 		"fixed":                   {oneFile{"fixed[2]", "identity", fixedType, "", []byte{4, 2}, "", ""}, "eq", `"0402"`, `"0202"`, `"0402"`},
+		"binary as a string":      {oneFile{"binary", "identity", `"string"`, `"bytes"`, []byte{255, 0}, "", ""}, "eq", `"FF00"`, `"FF"`, `"FF00"`},
 		"fixed after its length":  {oneFile{"fixed[2]", "identity", fixedType, `"bytes"`, []byte{128, 128}, "", ""}, "eq", `"8080"`, `"0480"`, `"8080"`},
 	} {
 		if got := c.file.plan(t, predicate(c.operation, "c", `,"value":`+c.keeps)); got != "["+c.partition+"]" {

@@ -144,6 +144,9 @@ func (p *partitioning) evaluator(rangeOf func(position int) valueRange) evaluato
 			if c.transform == nil && mayHaveOverflowed(p.fields[field.position], r) {
 				continue
 			}
+			if exceedsWidth(p.fields[field.position], r) {
+				continue
+			}
 			possible.match = possible.match && field.matching.mayMatch(r)
 			possible.fail = possible.fail && field.failing.mayMatch(r)
 			possible.undefined = possible.undefined && (r.null || r.nan) && c.operation != iceberg.OpIsNull && c.operation != iceberg.OpNotNull

@@ -113,3 +113,11 @@ func mayHaveOverflowed(field *partitionField, r valueRange) bool {
 	}
 	return isNear(math.MaxInt32) || isNear(math.MaxInt64)
 }
+
+// exceedsWidth reports whether a binary partition field's lower bound is too long for its truncate
+// transform. ClickHouse counts UTF-8 characters instead of bytes, so its values can sort after the
+// correct ones.
+func exceedsWidth(field *partitionField, r valueRange) bool {
+	truncate, ok := field.Transform.(iceberg.TruncateTransform)
+	return ok && field.valueType == (iceberg.BinaryType{}) && r.lower != nil && len(*r.lower) > truncate.Width
+}

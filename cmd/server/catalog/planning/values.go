@@ -5,6 +5,7 @@ import (
 	"math"
 	"math/big"
 	"strconv"
+	"unicode/utf8"
 
 	"github.com/apache/iceberg-go"
 	"github.com/google/uuid"
@@ -118,8 +119,16 @@ func canonicalValue(value any, t iceberg.Type) (_ any, ok bool) {
 		decimal, isDecimal := value.(iceberg.DecimalLiteral)
 		return iceberg.Decimal(decimal), isDecimal && decimal.Scale == t.Scale()
 	case iceberg.StringType:
+		if raw, isRaw := value.([]byte); isRaw { // Avro promotes bytes to string, and vice versa
+			return string(raw), utf8.Valid(raw)
+		}
 		_, ok = value.(string)
 	case iceberg.BinaryType, iceberg.FixedType:
+		// ClickHouse writes the raw bytes as a string.
+		if text, isText := value.(string); isText {
+			fixed, isFixed := t.(iceberg.FixedType)
+			return []byte(text), !isFixed || len(text) == fixed.Len()
+		}
 		_, ok = value.([]byte)
 	case iceberg.UUIDType:
 		switch id := value.(type) {

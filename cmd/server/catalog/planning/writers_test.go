@@ -132,6 +132,7 @@ func writerForms() map[string]writerForm {
 		dropped   = edits{`{"id":1`, `{"id":2`}
 		void      = edits{"identity", "void"}
 		binary    = edits{`"string"`, `"binary"`}
+		asBytes   = edits{`1000,"type":["null","string"]`, `1000,"type":"bytes"`}
 		double    = edits{`"string"`, `"double"`}
 		onlyNaN   = nullValue.and("true", "false")
 		belowB    = predicate("lt", "c", `,"value":"b"`)
@@ -173,6 +174,17 @@ func writerForms() map[string]writerForm {
 		"null among values, <": {data: nullValue, deletes: nullValue, filter: belowB},
 		"NaN among values, >":  {table: double, data: nan, deletes: nan, filter: aboveOne},
 		"only null deletes, <": {list: edits{listedDeletes, strings.ReplaceAll(listedDeletes, `"a"`, "null")}, data: nullValue, deletes: nullValue, filter: belowB},
+
+		"binary as a string":         {table: binary, filter: predicate("eq", "c", `,"value":"61"`)},
+		"binary in both forms":       {table: binary, deletes: equality.and(asBytes...)},
+		"other binary as a string":   {table: binary, deletes: edits{`"a"`, `"b"`}, want: noDeletes},
+		"fixed as a string":          {table: edits{`"string"`, `"fixed[1]"`}, data: fixed("f", "f")},
+		"a string of another length": {table: edits{`"string"`, `"fixed[2]"`}, want: noValue},
+		"a string as bytes":          {data: asBytes, filter: isA},
+		"binary truncated as text": {
+			table: binary.and("identity", "truncate[1]"), filter: predicate("eq", "c", `,"value":"C3A961"`),
+			list: edits{`"a"`, `"é"`}, data: edits{`"a"`, `"é"`}, deletes: edits{`"a"`, `"é"`},
+		},
 
 		"NaN that the summary denies": {
 			table: double, data: nan, deletes: nan, filter: predicate("is-nan", "c", ""),
