@@ -84,6 +84,8 @@
 //   - rollout: one node has the guard and another doesn't; see rollout_test.go.
 //   - distance: authentication takes 300 ms and each load 1.5 s; see latency_test.go.
 //   - quiet: with the same latency, the client disconnects and the middleware writes no response.
+//   - old-java: models of Java 1.6 and 1.9.2 commit through the proxy and to generated handlers;
+//     see old_java_test.go.
 //
 // The core job runs a fifth of the default selection, which still covers every value of every axis
 // in each setup that allows it, and -short runs a sample of that. Under the race detector, a

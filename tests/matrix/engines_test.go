@@ -47,14 +47,18 @@ func java(version string, retriesWithKey bool) *engine {
 			if got.status == 0 {
 				return 0, n <= 5 && isSafe && !got.isTimeout
 			}
-			pause := time.Second << (n - 1)
-			if seconds, _ := strconv.Atoi(got.retryAfter); seconds > 0 {
-				pause = time.Duration(seconds) * time.Second
-			}
-			return pause, n <= 5 && (got.is(429) || got.is(503) && got.retryAfter != "" || isSafe && got.is(408, 500, 502, 503, 504))
+			return javaPause(got, n), n <= 5 && (got.is(429) || got.is(503) && got.retryAfter != "" || isSafe && got.is(408, 500, 502, 503, 504))
 		},
 		deletes: func(got response) bool { return got.is(400, 401, 403, 404, 409) },
 	}
+}
+
+// javaPause returns how long Java waits after its nth attempt gets a retryable status.
+func javaPause(got response, n int) time.Duration {
+	if seconds, _ := strconv.Atoi(got.retryAfter); seconds > 0 {
+		return time.Duration(seconds) * time.Second
+	}
+	return time.Second << (n - 1)
 }
 
 // duckDB models HTTPUtil, OAuth2Authorization and IcebergTransaction in DuckDB 1.5.

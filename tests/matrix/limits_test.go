@@ -229,6 +229,37 @@ var limits = []*limit{
 			return c.entry.needsHooks && c.engine.name == "pyiceberg" && c.fault.name == "gateway-repeats-after"
 		},
 	},
+	{
+		reason:  "old Java resends after a gateway's 504 and is rejected, while its first attempt is still in authentication and unknown to the guard",
+		harm:    filesLost,
+		witness: "register/defaults/router-gzip/overwrite/java1.6.1/slow-login-before/token-expires",
+		covers: func(c cell) bool {
+			isRejected := oneOf(c.event.name, "token-expires right-revoked")
+			return c.isOldJava() && !c.entry.isProxy && c.fault.name == "slow-login-before" && isRejected
+		},
+	},
+	{
+		reason: "old Java resends without a key after snapshots expire; nothing proves the conflict, so it gets an unknown state instead of rebasing",
+		harm:   blocked, mayExceedControl: true,
+		witness: "register/authorize/pre-stock/append/java1.6.1/gateway-503-retry-before/snapshots-expire",
+		covers:  func(c cell) bool { return c.isOldJava() && !c.ours.hasKey && c.event.name == "snapshots-expire" },
+	},
+	{
+		reason: "without keys, the proxy can't safely resend a first append, which old Java would resend after a 502, 503 or 504",
+		harm:   blocked, mayExceedControl: true,
+		witness: "proxy/defaults/tls-http1/first-append/java1.9.2/503-before/nothing",
+		covers: func(c cell) bool {
+			return c.isOldJava() && c.entry.name == "proxy" && c.op.name == "first-append" && strings.HasSuffix(c.fault.name, "-before")
+		},
+	},
+	{
+		reason: "while loads keep failing, the guard neither reruns nor replays the proxy's keyed commit; old Java's keyless resend needs no load",
+		harm:   blocked, mayExceedControl: true,
+		witness: "proxy-keys/defaults/tls-http2/first-append/java1.6.1/502-before/reads-fail",
+		covers: func(c cell) bool {
+			return c.isOldJava() && c.entry.name == "proxy-keys" && c.event.name == "reads-fail"
+		},
+	},
 	briefWaits,
 }
 

@@ -64,6 +64,8 @@ var families = []family{
 	{"distance", withLatency(far, "-far", transactionEntries), centralTransactionScenarios, 1},
 	{"quiet", withLatency(farQuiet, "-quiet", wrappingEntries, mountEntries), disconnectScenarios, 1},
 	{"quiet", withLatency(farQuiet, "-quiet", transactionEntries), disconnectScenarios, 1},
+	{oldJavaPart, proxyEntries, oldJavaScenarios, 1},
+	{oldJavaPart, generatedEntries, oldJavaScenarios, 0.5},
 }
 
 func where[T any](items []T, matches func(T) bool) []T {
@@ -185,11 +187,15 @@ func (r row) match(all []scenario, pattern *regexp.Regexp) []scenario {
 func (e *entry) scenarios() []scenario { return e.combine(operations, faults, events) }
 
 // combine returns every valid combination of the given values with the entry point's clients.
-func (e *entry) combine(operations []*operation, faults []*fault, events []*event) (all []scenario) {
-	clients := engines
+func (e *entry) combine(operations []*operation, faults []*fault, events []*event) []scenario {
 	if e.client != nil {
-		clients = []*engine{goProgram}
+		return e.combineFor([]*engine{goProgram}, operations, faults, events)
 	}
+	return e.combineFor(engines, operations, faults, events)
+}
+
+// combineFor is like combine, for the given clients.
+func (e *entry) combineFor(clients []*engine, operations []*operation, faults []*fault, events []*event) (all []scenario) {
 	for _, op := range operations {
 		for _, client := range clients {
 			for _, f := range faults {
