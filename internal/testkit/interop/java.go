@@ -57,6 +57,11 @@ func Selectors(class string, methods []string) []string {
 
 // JavaTests returns a suite function that runs this project's test classes with Apache's client.
 func JavaTests(classes ...string) func(context.Context, *testing.T, Run) ([]report.Test, error) {
+	return JavaTestsWith("", classes...)
+}
+
+// JavaTestsWith is like JavaTests but uses the given Iceberg release, unless it is empty.
+func JavaTestsWith(release string, classes ...string) func(context.Context, *testing.T, Run) ([]report.Test, error) {
 	return func(ctx context.Context, t *testing.T, r Run) ([]report.Test, error) {
 		properties := map[string]string{
 			"interop.advertise":   r.Subject.Advertise,
@@ -69,7 +74,14 @@ func JavaTests(classes ...string) func(context.Context, *testing.T, Run) ([]repo
 		for _, class := range classes {
 			selected = append(selected, Selectors(JavaPackage+class, nil)...)
 		}
-		return JUnit(ctx, t, r, properties, selected...)
+		if release == "" {
+			return JUnit(ctx, t, r, properties, selected...)
+		}
+		classPath, err := ClassPathWith(ctx, r, release)
+		if err != nil {
+			return nil, err
+		}
+		return JUnitOn(ctx, t, r, classPath, properties, selected...)
 	}
 }
 
@@ -90,7 +102,9 @@ func ClassPathWith(ctx context.Context, r Run, release string) (string, error) {
 		return "", err
 	}
 	file := filepath.Join(r.Dir, "classpath")
-	maven := Command(ctx, ClientPath("java"), "mvn", "-q", "-B", "dependency:build-classpath", "-Diceberg.version="+release, "-Dmdep.outputFile="+file)
+	// The kit's build properties would make the client report the kit's version instead of its own.
+	maven := Command(ctx, ClientPath("java"), "mvn", "-q", "-B", "dependency:build-classpath",
+		"-Diceberg.version="+release, "-DexcludeArtifactIds=iceberg-open-api", "-Dmdep.outputFile="+file)
 	if err := RunToFile(maven, filepath.Join(r.Dir, "maven.log")); err != nil {
 		return "", err
 	}
