@@ -109,10 +109,7 @@ func (l *retryLoop) sendFiltered(conns *connectionFilter) (a attempt) {
 	trace := conns.trace()
 	trace.WroteHeaders = func() { sent.Add(1) }
 	ctx, cancel := context.WithCancelCause(httptrace.WithClientTrace(l.request.Context(), trace))
-	// An old timestamp doesn't show that the key was used before, so its first attempt goes ahead,
-	// including any resend by Base after a 401 or a redirect.
-	allowsExpiredKey := l.startsExpired && l.attempts == 1
-	if l.keyed && !allowsExpiredKey {
+	if l.keyed {
 		ctx = httptrace.WithClientTrace(ctx, l.expiryTrace(cancel))
 	}
 	// The timeout ends with this call, because streaming a large response may take longer.
@@ -143,6 +140,10 @@ func (l *retryLoop) sendFiltered(conns *connectionFilter) (a attempt) {
 // expiryTrace returns hooks that cancel an attempt before it resends an expired key. net/http resends
 // a keyed request by itself when a reused connection breaks, as it does after the machine has slept.
 func (l *retryLoop) expiryTrace(cancel context.CancelCauseFunc) *httptrace.ClientTrace {
+	expires := l.expires
+	if l.attempts == 1 && !l.firstExpires.IsZero() {
+		expires = l.firstExpires
+	}
 	var wasSent atomic.Bool
 	wasSent.Store(l.attempts > 1)
 	var canceledConn atomic.Pointer[net.Conn] // held until its protocol is known
@@ -159,7 +160,7 @@ func (l *retryLoop) expiryTrace(cancel context.CancelCauseFunc) *httptrace.Clien
 			}
 		},
 		GotConn: func(info httptrace.GotConnInfo) {
-			if !wasSent.Load() || !l.keyExpired(l.options.Clock.Now()) {
+			if !wasSent.Load() || isBefore(l.options.Clock.Now(), expires) {
 				return
 			}
 			cancel(ErrLifetime)

@@ -118,8 +118,8 @@ func (b resendingBase) RoundTrip(r *http.Request) (*http.Response, error) {
 	return b.Transport.RoundTrip(r)
 }
 
-// Base may resend a key that the caller passed in already expired, but not one that expired since,
-// or one whose earlier request may have been applied. Other requests are unaffected either way.
+// Base may resend a key that the caller passed in already expired, but not a lifetime later, or if
+// an earlier request may have been applied. Other requests are unaffected either way.
 func TestExpiredKeyResentByBase(t *testing.T) {
 	t.Parallel()
 	const oldKey = "00000000-0000-7000-8000-000000000001"
@@ -133,6 +133,7 @@ func TestExpiredKeyResentByBase(t *testing.T) {
 		"old key, 401":            {key: oldKey, status: 401},
 		"old key, redirect":       {key: oldKey, status: 307},
 		"old key, unknown state":  {key: oldKey, status: 401, failsEarlier: true, wantErr: client.ErrLifetime},
+		"old key, machine sleeps": {key: oldKey, status: 401, sleep: time.Hour, wantErr: client.ErrLifetime},
 		"generated key":           {status: 401},
 		"generated key expires":   {status: 401, sleep: time.Hour, wantErr: client.ErrLifetime},
 		"key without a timestamp": {key: "mine", status: 401},

@@ -31,9 +31,8 @@ type retryLoop struct {
 	expires  time.Time     // when the key expires
 	// hasCallerKey is true if the caller supplied the key, and so may have sent it before.
 	hasCallerKey bool
-	// startsExpired is true if the request's own key has an expired timestamp, and no earlier call
-	// with it is known to have ended with an unknown outcome.
-	startsExpired bool
+	// firstExpires replaces expires during the first attempt, if it is set.
+	firstExpires time.Time
 	// mayHaveApplied is true if any attempt may have been applied.
 	mayHaveApplied bool
 	// unprotected is true if an earlier call may have been applied but the server has no record of
@@ -80,7 +79,11 @@ func (t *Transport) newRetryLoop(r *http.Request, op *runtime.Operation, lifetim
 		hasUnknownOutcome := t.unknownKeys.has(l.key)
 		l.mayHaveApplied = hasUnknownOutcome || mayBeFromEarlierProcess
 		l.unprotected = l.mayHaveApplied && !now.Before(l.expires)
-		l.startsExpired = l.keyExpired(now) && !hasUnknownOutcome
+		// An old timestamp doesn't show that the key was used before. The server will remember it
+		// for a lifetime from now, so Base may resend the first attempt, as after a 401.
+		if l.keyExpired(now) && !hasUnknownOutcome {
+			l.firstExpires = now.Add(lifetime)
+		}
 	}
 	return l
 }
@@ -158,12 +161,11 @@ func (l *retryLoop) ignoresStopAt(a attempt) bool {
 	return l.awaitsRestart && isUnavailable
 }
 
-// keyExpired reports whether the key has expired by either clock. The monotonic clock stops while
-// the machine sleeps, and the wall clock, which Round(0) selects, can be set back.
-func (l *retryLoop) keyExpired(at time.Time) bool {
-	isValid := at.Before(l.expires) && at.Round(0).Before(l.expires)
-	return l.keyed && !isValid
-}
+func (l *retryLoop) keyExpired(at time.Time) bool { return l.keyed && !isBefore(at, l.expires) }
+
+// isBefore reports whether at precedes limit by both clocks. The monotonic clock stops while the
+// machine sleeps, and the wall clock, which Round(0) selects, can be set back.
+func isBefore(at, limit time.Time) bool { return at.Before(limit) && at.Round(0).Before(limit) }
 
 func (l *retryLoop) reportAttempt(n int, a attempt, pause time.Duration) {
 	if l.options.OnAttempt == nil || !l.keyed {
