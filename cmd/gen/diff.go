@@ -38,7 +38,8 @@ func newDiffCommand(c *config) *cobra.Command {
 			"rejected or routed to a different function. It then lists Go symbols that were added,\n" +
 			"removed, or changed in type or value, followed by the spec changes, marking those that\n" +
 			"may break clients or servers. Descriptions and examples are ignored.\n\n" +
-			"Only the settings whose flags are listed below affect the comparison.",
+			"Only the settings whose flags are listed below affect the comparison. The secret and\n" +
+			"stored fields affect only the lines that name what an operation doesn't store.",
 		Example: "  gen diff rest-catalog-1.10.yaml rest-catalog-1.11.yaml",
 		Args:    cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, files []string) error {
