@@ -1,6 +1,7 @@
 package deployments
 
 import (
+	"encoding/json"
 	"errors"
 	"net"
 	"net/http"
@@ -17,7 +18,7 @@ import (
 )
 
 // When a node crashes, deploy/haproxy.cfg turns the 502 into a 503 only for DuckDB's POST requests.
-func TestHAProxy(t *testing.T) {
+func TestHAProxyAfterCrash(t *testing.T) {
 	t.Parallel()
 	testkit.SkipIfShort(t, "needs HAProxy")
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -43,20 +44,51 @@ func TestHAProxy(t *testing.T) {
 		{"DELETE", "/crash", duckDB, 502},
 		{"POST", "/conflict", duckDB, 409},
 	} {
-		r, err := http.NewRequestWithContext(t.Context(), c.method, url+c.path, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		r.Header.Set("User-Agent", c.userAgent)
-		response, err := node.Client().Do(r)
-		if err != nil {
-			t.Fatal(err)
-		}
-		response.Body.Close()
-		if response.StatusCode != c.status {
-			t.Errorf("%s %s from %q returned %d, want %d", c.method, c.path, c.userAgent, response.StatusCode, c.status)
+		if status, _ := sendWithHeader(t, c.method, url+c.path, "User-Agent", c.userAgent); status != c.status {
+			t.Errorf("%s %s from %q returned %d, want %d", c.method, c.path, c.userAgent, status, c.status)
 		}
 	}
+}
+
+// When no node is ready, HAProxy's own 503 must not make older Java delete a commit's files.
+func TestHAProxyWithoutNodes(t *testing.T) {
+	t.Parallel()
+	testkit.SkipIfShort(t, "needs HAProxy")
+	url := startHAProxy(t, "127.0.0.1:"+testkit.FreePort(t))
+	for _, c := range []struct {
+		method, client string
+		code           int
+	}{
+		{"POST", "Apache Iceberg 1.6.1 (commit 0123456)", 500},
+		{"POST", "Apache Iceberg unspecified (commit 0123456)", 500},
+		{"POST", "Apache Iceberg 1.10.1 (commit 0123456)", 500},
+		{"POST", "Apache Iceberg 1.11.0 (commit 0123456)", 503},
+		{"POST", "", 503},
+		{"GET", "Apache Iceberg 1.6.1 (commit 0123456)", 503},
+	} {
+		status, code := sendWithHeader(t, c.method, url+"/v1/namespaces/n/tables/t", "X-Client-Version", c.client)
+		if status != http.StatusServiceUnavailable || code != c.code {
+			t.Errorf("%s from %q returned %d with code %d, want 503 with %d", c.method, c.client, status, code, c.code)
+		}
+	}
+}
+
+// sendWithHeader returns the response's status, and its code if it is an Iceberg error.
+func sendWithHeader(t *testing.T, method, url, name, value string) (status, code int) {
+	t.Helper()
+	r, err := http.NewRequestWithContext(t.Context(), method, url, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.Header.Set(name, value)
+	response, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
+	var body struct{ Error struct{ Code int } }
+	_ = json.NewDecoder(response.Body).Decode(&body)
+	return response.StatusCode, body.Error.Code
 }
 
 // startHAProxy runs deploy/haproxy.cfg on loopback, with one address for all of its nodes.
