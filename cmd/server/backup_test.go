@@ -1,0 +1,142 @@
+package main
+
+import (
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/onceberg/onceberg/cmd/server/internal/testtable"
+	"github.com/onceberg/onceberg/internal/testkit"
+	"github.com/onceberg/onceberg/internal/testkit/manual"
+)
+
+// backupPage runs the code blocks of docs/server/backup.md in a directory.
+type backupPage struct {
+	t   *testing.T
+	dir string
+}
+
+// block returns the only code block that contains text.
+func (p backupPage) block(text string) string {
+	p.t.Helper()
+	var found []string
+	for _, block := range manual.CodeBlock.FindAllStringSubmatch(readRepositoryFile(p.t, "docs/server/backup.md"), -1) {
+		if strings.Contains(block[2], text) {
+			found = append(found, block[2])
+		}
+	}
+	if len(found) != 1 {
+		p.t.Fatalf("%d code blocks contain %q, want 1", len(found), text)
+	}
+	return found[0]
+}
+
+// run runs a script with the usual umask, and returns its output.
+func (p backupPage) run(script string, env ...string) string {
+	p.t.Helper()
+	command := exec.CommandContext(p.t.Context(), "bash", "-ec", "umask 022\n"+script)
+	command.Dir = p.dir
+	command.Env = append(env, "PATH="+os.Getenv("PATH"), "HOME="+p.dir)
+	output, err := command.CombinedOutput()
+	if err != nil {
+		p.t.Fatalf("%s\nfailed: %v\n%s", script, err, output)
+	}
+	return string(output)
+}
+
+func (p backupPage) expectMode(name string, want os.FileMode) {
+	p.t.Helper()
+	info, err := os.Stat(filepath.Join(p.dir, name))
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	if got := info.Mode().Perm(); got != want {
+		p.t.Errorf("%s has mode %o, want %o", name, got, want)
+	}
+}
+
+// TestDocumentedRestore follows docs/server/backup.md on SQLite.
+func TestDocumentedRestore(t *testing.T) {
+	t.Parallel()
+	testkit.Need(t, "curl", "jq", "sqlite3")
+	page := backupPage{t, t.TempDir()}
+	data := filepath.Join(page.dir, "onceberg-data")
+	p := start(t, "--data-folder", data)
+	mustPost := func(path, body string) httpResponse {
+		t.Helper()
+		response := p.do(http.MethodPost, path, body)
+		if response.status != http.StatusOK {
+			t.Fatalf("POST %s returned %d %s", path, response.status, response.text)
+		}
+		return response
+	}
+	const orders = "/v1/namespaces/sales/tables/orders"
+	const sqlite = `sqlite3 -cmd '.timeout 60000' onceberg-data/catalog.db "$SQL"`
+
+	mustPost("/v1/namespaces", `{"namespace":["sales"]}`)
+	mustPost("/v1/namespaces", `{"namespace":["sales","eu"]}`)
+	mustPost("/v1/namespaces/sales/tables", `{"name":"orders","schema":{"type":"struct","fields":[]}}`)
+	// With over 10,000 files, the first response of a plan doesn't read the last manifest.
+	large := filepath.Join(data, "warehouse", "large")
+	page.run("mkdir -p onceberg-data/warehouse/large")
+	metadata := testtable.Shape{Files: 12000, PerManifest: 3000, Columns: 1}.Write(t, large)
+	page.run(`printf %s "$TEXT" > onceberg-data/warehouse/large/1.metadata.json`, "TEXT="+metadata)
+	mustPost("/v1/namespaces/sales%1Feu/register", `{"name":"large","metadata-location":"`+large+`/1.metadata.json"}`)
+	page.run(sqlite, "SQL=INSERT INTO iceberg_deletions VALUES ('1', 'table', 'canceled later', 1, 9e15)")
+
+	page.run(page.block("mkdir -m 700"))
+	page.run(page.block("VACUUM INTO"))
+	page.run(page.block("cp -a onceberg-data/warehouse"))
+	page.expectMode("backup", 0o700)
+	committed := mustPost(orders, `{"requirements":[],"updates":[{"action":"set-properties","updates":{"since":"backup"}}]}`)
+	newest, _ := committed.body["metadata-location"].(string)
+	p.stop()
+
+	// restore follows the steps up to the start of the node.
+	restore := func() {
+		t.Helper()
+		page.run(page.block("install -m 600"))
+		page.run(page.block("cp -a backup/warehouse"))
+		if got := page.run(sqlite, "SQL="+page.block("iceberg_deletions")); got != "table|canceled later\n" {
+			t.Errorf("listed the deletions %q, want the one in the backup", got)
+		}
+		if got := page.run(sqlite, "SQL=SELECT * FROM iceberg_deletions"); got != "" {
+			t.Errorf("deletions remain: %s", got)
+		}
+		p = start(t, "--data-folder", data)
+		page.expectMode("onceberg-data/catalog.db", 0o600)
+		page.expectMode("onceberg-data/catalog.db-wal", 0o600)
+	}
+	expectCheck := func(largeStatus string) {
+		t.Helper()
+		want := "200 sales orders\n" + largeStatus + " sales%1Feu large\n"
+		if got := page.run(page.block("check()"), "URL="+p.url); got != want {
+			t.Errorf("the check printed\n%swant\n%s", got, want)
+		}
+	}
+	hasCommit := func() bool { return strings.Contains(p.do(http.MethodGet, orders, "").text, `"since":"backup"`) }
+
+	restore()
+	if hasCommit() {
+		t.Error("the restored table already has the commit made after the backup")
+	}
+	page.run(strings.Replace(page.block("/register"), "LOCATION", newest, 1), "URL="+p.url)
+	if !hasCommit() {
+		t.Error("registering the newest file didn't recover the commit")
+	}
+	expectCheck("200")
+	p.stop()
+
+	page.run("rm -r onceberg-data")
+	restore()
+	page.expectMode("onceberg-data", 0o755) // engines that run as other users must reach the warehouse
+	expectCheck("200")
+	p.stop()
+
+	page.run("rm onceberg-data/warehouse/large/data-9000.avro")
+	p = start(t, "--data-folder", data)
+	expectCheck("404")
+}
