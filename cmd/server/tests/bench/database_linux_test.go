@@ -44,7 +44,7 @@ type contender struct {
 	rates, trips samples
 }
 
-// measure lets the clients commit for half a second.
+// measure runs one round. It lasts three seconds, because shorter rounds vary too much.
 func (c *contender) measure(b *testing.B) {
 	var before int64
 	if c.proxy != nil {
@@ -52,7 +52,7 @@ func (c *contender) measure(b *testing.B) {
 		before = c.proxy.RoundTrips()
 	}
 	start := time.Now()
-	commits := c.commitFor(b, 500*time.Millisecond)
+	commits := c.commitFor(b, 3*time.Second)
 	c.rates = append(c.rates, commits/time.Since(start).Seconds())
 	if c.proxy != nil {
 		c.trips = append(c.trips, float64(c.proxy.RoundTrips()-before)/commits)
@@ -104,12 +104,15 @@ func BenchmarkCommits(b *testing.B) {
 		for _, clients := range []int{1, 16} {
 			b.Run(fmt.Sprintf("%s/%d-clients", database, clients), func(b *testing.B) {
 				all := append(startContenders(b, "old", old, database, clients), startContenders(b, "new", current, database, clients)...)
-				var ratios samples
+				released, keyless, keyed := all[0], all[2], all[3]
+				var keyCost, ratios samples
 				for b.Loop() {
 					for _, i := range rand.Perm(len(all)) {
 						all[i].measure(b)
 					}
-					ratios = append(ratios, all[3].rates[len(ratios)]/all[0].rates[len(ratios)])
+					round := len(ratios)
+					keyCost = append(keyCost, keyed.rates[round]/keyless.rates[round])
+					ratios = append(ratios, keyed.rates[round]/released.rates[round])
 				}
 				b.ReportMetric(0, "ns/op") // hides the duration of a round
 				for _, c := range all {
@@ -118,6 +121,7 @@ func BenchmarkCommits(b *testing.B) {
 						b.ReportMetric(c.trips.quartile(2), c.name+"-trips")
 					}
 				}
+				b.Logf("commits per second: %v without keys, %v with keys; ratio %v", keyless.rates, keyed.rates, keyCost)
 				b.Logf("new with keys / old without keys: %v", ratios)
 			})
 		}
