@@ -3,8 +3,10 @@ package matrix
 import (
 	"encoding/json"
 	"fmt"
+	"log/slog"
 	"maps"
 	"os"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -86,11 +88,14 @@ func (n *tally) ranDefaultSelection(rows []row) bool {
 	if *runAll || *onlyCells != "" || selectedShare() != 1 {
 		return false
 	}
-	selected := 0
+	return n.run == countCells(rows) // -run and -skip can leave out rows
+}
+
+func countCells(rows []row) (count int) {
 	for _, r := range rows {
-		selected += len(r.scenarios)
+		count += len(r.scenarios)
 	}
-	return n.run == selected // -run and -skip can leave out rows
+	return count
 }
 
 // checkGolden compares the selected parts with countsFile, or rewrites the file with -update.
@@ -157,12 +162,36 @@ func TestDocumentedCounts(t *testing.T) {
 		t.Errorf("docs/testing.md doesn't describe these harms: %v (worse than the control: %v)", harmed, worse)
 	}
 
+	checkDocumented(t, phrases...)
+}
+
+// TestReadmeSetupIsUnharmed backs the claim in docs/testing.md that no limit affects current Java
+// clients in the README's setup.
+func TestReadmeSetupIsUnharmed(t *testing.T) {
+	if selectedShare() != 1 || *runAll || *onlyCells != "" || *onlyParts != "" {
+		t.Skip("runs with the default selection, as in the library job")
+	}
+	slog.SetDefault(noLog)
+	const pattern = `^register/transactional/router-bare/.*/java1\.1[12]`
+	rows, _ := selectRows(regexp.MustCompile(pattern), 1)
+	claim := fmt.Sprintf("**None of these %s cells for Java 1.11 and 1.12 is harmed**", withCommas(countCells(rows)))
+	checkDocumented(t, "-cells '"+pattern+"'", claim)
+	runRows(t, rows, func(t *testing.T, c cell) {
+		if c.ours.harm != 0 {
+			t.Errorf("%v has harm %v", c, c.ours.harm)
+		}
+	})
+}
+
+// checkDocumented checks that docs/testing.md contains each phrase, ignoring line breaks.
+func checkDocumented(t *testing.T, phrases ...string) {
+	t.Helper()
 	const file = "docs/testing.md"
 	page := string(must(os.ReadFile("../../" + file)))
 	page = strings.Join(strings.Fields(page), " ")
 	for _, phrase := range phrases {
 		if !strings.Contains(page, phrase) {
-			t.Errorf("%s must say %q to match %s", file, phrase, countsFile)
+			t.Errorf("%s must say %q to match the matrix", file, phrase)
 		}
 	}
 }

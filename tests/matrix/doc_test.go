@@ -104,6 +104,9 @@
 //
 //	go test ./tests/matrix -run TestMatrix -update
 //
+// With the default selection, TestReadmeSetupIsUnharmed also runs every cell of the README's setup
+// for Java 1.11 and 1.12, and accepts no limit.
+//
 // # Other specs
 //
 // Three more tests run the matrix on operations that the generator plans from a modified spec:

@@ -64,6 +64,9 @@ func TestMatrix(t *testing.T) {
 	if err != nil {
 		t.Fatalf("-cells: %v", err)
 	}
+	if !*runAll && *onlyCells == "" {
+		pattern = nil
+	}
 	slog.SetDefault(noLog)
 	debug.SetGCPercent(800)
 	debug.SetMemoryLimit(1 << 30) // the transcript for -scale 10 takes 200 MB
@@ -76,7 +79,7 @@ func TestMatrix(t *testing.T) {
 	}
 	var rows []row
 	rows, counts.total = selectRows(pattern, selectedShare())
-	if testkit.Short() && !*runAll && *onlyCells == "" {
+	if testkit.Short() && pattern == nil {
 		rows = sampleRows(rows)
 	}
 	checkWitnesses(t)
@@ -84,15 +87,20 @@ func TestMatrix(t *testing.T) {
 		counts.report(t)
 		counts.checkGolden(t, rows)
 	})
+	runRows(t, rows, counts.add)
+}
+
+// runRows runs the rows in parallel subtests, and passes each finished cell to record.
+func runRows(t *testing.T, rows []row, record func(*testing.T, cell)) {
 	for _, r := range rows {
 		t.Run(r.String(), func(t *testing.T) {
 			t.Parallel()
-			synctest.Test(t, func(t *testing.T) { r.run(t, counts) })
+			synctest.Test(t, func(t *testing.T) { r.run(t, record) })
 		})
 	}
 }
 
-func (r row) run(t *testing.T, counts *tally) {
+func (r row) run(t *testing.T, record func(*testing.T, cell)) {
 	e, b := r.entry, r.backend
 	ours, control := e.deploy(t, r.setup, b), e.deployControl(t, r.setup, b)
 	for _, s := range r.scenarios {
@@ -102,7 +110,7 @@ func (r row) run(t *testing.T, counts *tally) {
 			t.Logf("%v: success %t, harm %v\n%s\ncontrol: success %t, harm %v\n%s", c, c.ours.isSuccess, c.ours.harm, strings.Join(c.ours.steps, "\n"),
 				c.control.isSuccess, c.control.harm, strings.Join(c.control.steps, "\n"))
 		}
-		counts.add(t, c)
+		record(t, c)
 	}
 }
 

@@ -110,6 +110,7 @@ func selectedShare() float64 {
 }
 
 // selectRows returns the rows with at least one selected scenario, and the total number of cells.
+// It selects every cell that matches pattern or, if pattern is nil, a share of the default selection.
 func selectRows(pattern *regexp.Regexp, share float64) (selected []row, total int) {
 	for _, f := range families {
 		all := shuffled(f.scenarios(f.entries[0]))
@@ -119,7 +120,7 @@ func selectRows(pattern *regexp.Regexp, share float64) (selected []row, total in
 			if !f.isSelected() || len(rows) == 0 {
 				continue
 			}
-			if *runAll || *onlyCells != "" {
+			if pattern != nil {
 				for i := range rows {
 					rows[i].scenarios = rows[i].match(all, pattern)
 				}
