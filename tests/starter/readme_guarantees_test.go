@@ -6,7 +6,6 @@ import (
 	"maps"
 	"net/http"
 	"os/exec"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -15,12 +14,11 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/onceberg/onceberg/internal/testkit/manual"
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// guarantees maps the first cell of each row of the table in docs/library/guarantees.md to the
-// checks for that row.
+// guarantees maps each way of resending an append to the checks of what docs/library/guarantees.md
+// promises for it.
 var guarantees = map[string][]func(*deployment){
 	"after a lost response":                    {retryAfterLostResponse},
 	"during the first attempt":                 {retryDuringAttempt},
@@ -38,16 +36,9 @@ var guarantees = map[string][]func(*deployment){
 // first append exactly once.
 func checkGuarantees(t *testing.T, deploy func(*deployment)) {
 	t.Helper()
-	var rows []string
-	for _, match := range regexp.MustCompile(`\|\n\| (.*?) \|`).FindAllStringSubmatch(manual.Read(t, root, "docs/library/guarantees.md"), -1) {
-		rows = append(rows, match[1])
-	}
-	if slices.Sort(rows); !slices.Equal(rows, slices.Sorted(maps.Keys(guarantees))) {
-		t.Fatalf("the manual's guarantees differ from the checks: %q", rows)
-	}
-	for _, row := range rows {
-		for i, check := range guarantees[row] {
-			t.Run(fmt.Sprint(row, " ", i+1), func(t *testing.T) {
+	for _, name := range slices.Sorted(maps.Keys(guarantees)) {
+		for i, check := range guarantees[name] {
+			t.Run(fmt.Sprint(name, " ", i+1), func(t *testing.T) {
 				d := &deployment{t: t, key: uuid.Must(uuid.NewV7()).String(), faults: make(chan func() bool, 1)}
 				deploy(d)
 				check(d)

@@ -33,6 +33,7 @@ var (
 	updateSpec     = section{"README.md", "Update the spec"}
 	testCatalog    = section{"README.md", "Test a catalog"}
 	newOperation   = section{"docs/tasks/update-the-spec.md", "Try a new operation"}
+	genSettings    = section{"docs/generator/README.md", "Configuration"}
 	addGuard       = section{"docs/library/existing-server.md", "Add the guard"}
 )
 
@@ -149,9 +150,8 @@ func checkSettings(t *testing.T, settings, dir string) {
 // code that implements it.
 func followSpecUpdate(t *testing.T, dir string) (function string) {
 	t.Helper()
-	blocks := newOperation.blocks(t, 6)
-	settings, operation := blocks[0], blocks[1]
-	commands, output := blocks[2], blocks[3]
+	settings, blocks := genSettings.blocks(t, 1)[0], newOperation.blocks(t, 5)
+	operation, commands, output := blocks[0], blocks[1], blocks[2]
 	if inReadme := updateSpec.blocks(t, 1)[0]; inReadme != commands {
 		t.Errorf("the README shows\n%s\nbut the exercise runs\n%s", inReadme, commands)
 	}
@@ -172,7 +172,7 @@ func followSpecUpdate(t *testing.T, dir string) (function string) {
 	if strings.Contains(printed, "warning") {
 		t.Errorf("gen warns although the settings have the rule:\n%s", printed)
 	}
-	return blocks[4]
+	return blocks[3]
 }
 
 // checkNewOperation checks that the server replays the exercise's operation without logging an
@@ -180,7 +180,7 @@ func followSpecUpdate(t *testing.T, dir string) (function string) {
 func checkNewOperation(t *testing.T, binary string) {
 	t.Helper()
 	url, server := testproc.Serve(t, starterCommand(binary, t.TempDir()))
-	curl := replaceOnce(t, newOperation.blocks(t, 6)[5], readmeURL, url)
+	curl := replaceOnce(t, newOperation.blocks(t, 5)[4], readmeURL, url)
 	for _, wantReplay := range []bool{false, true} {
 		got := execute(t, ".", "sh", "-c", curl)
 		isReplay := strings.Contains(got, "Idempotency-Replayed: true")
