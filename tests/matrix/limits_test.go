@@ -198,8 +198,11 @@ var limits = []*limit{
 		harm:   blocked, mayExceedControl: true,
 		witness: "echo5/smallest-store/tx-before-router-stock-pool1/append/pyiceberg/409-after/token-expires",
 		covers: func(c cell) bool {
-			return c.backend.hasTransactions() && c.backend.tx.side == beforeGuard && oneOf(c.event.name, "token-expires right-revoked") &&
-				oneOf(c.fault.name, "409-after commit-conflicts-before")
+			isRejected := c.backend.tx.side == beforeGuard && oneOf(c.event.name, "token-expires right-revoked")
+			// Behind the guard, the harm needs an earlier cell to have shown the server that tokens are
+			// reusable, so these cells can't be witnesses.
+			hasExpired := c.engine.name == "pyiceberg" && c.event.name == "token-expires"
+			return c.backend.hasTransactions() && (isRejected || hasExpired) && oneOf(c.fault.name, "409-after commit-conflicts-before")
 		},
 	},
 	{
@@ -258,6 +261,43 @@ var limits = []*limit{
 		witness: "proxy-keys/defaults/tls-http2/first-append/java1.6.1/502-before/reads-fail",
 		covers: func(c cell) bool {
 			return c.isOldJava() && c.entry.name == "proxy-keys" && c.event.name == "reads-fail"
+		},
+	},
+	{
+		reason: "without keys, a gateway times out during a slow login and the proxy's load fails; DuckDB's drop or rename is then applied too late",
+		harm:   falseRefusal | blocked, mayExceedControl: true,
+		witness: "proxy/defaults/tls-http1-far/drop-namespace/duckdb/slow-login-before/never-loads",
+		covers: func(c cell) bool {
+			isDropOrRename := isDrop(c.op) || strings.HasPrefix(c.op.name, "rename-")
+			hasNoLoad := oneOf(c.event.name, "read-is-silent never-loads")
+			return c.entry.name == "proxy" && c.engine == duckDB && isDropOrRename && c.fault.name == "slow-login-before" && hasNoLoad
+		},
+	},
+	{
+		reason: "in two-phase mode, http.TimeoutHandler hides the success of a generated handler after a disconnect, and no load can show it to DuckDB",
+		harm:   filesLost | blocked, mayExceedControl: true,
+		witness: "handler/defaults/handler-stock-quiet/first-append/duckdb/disconnect-in-login/reads-fail",
+		covers: func(c cell) bool {
+			isHidden := c.entry.name == "handler" && !c.setup.isTransactional && c.backend.isStock && c.backend.auth == inHandler
+			return isHidden && c.engine == duckDB && c.fault == disconnectInLogin && c.event.name == "reads-fail"
+		},
+	},
+	{
+		reason: "a late commit's recheck waits for the only connection, which transaction middleware before the guard holds; " +
+			"the client's own load gets it first, and doesn't find the commit",
+		harm: blocked, mayExceedControl: true,
+		witness: "echo5-group/defaults/tx-before-router-stock-errors-pool1/append/java1.11/slow-login-before/stranger-retries",
+		covers: func(c cell) bool {
+			hasWaited := c.backend.tx.side == beforeGuard && c.backend.tx.poolSize == 1
+			return hasWaited && c.engine.name == "java1.11" && c.op.addsFile && c.fault.name == "slow-login-before"
+		},
+	},
+	{
+		reason: "transaction middleware before the guard rolls back after a disconnect, and no load can show that for a staged table",
+		harm:   falseSuccess, mayExceedControl: true,
+		witness: "http/hooks/tx-before-router-stock-pool1/stage-table/java1.12/disconnect-after/rival-commits",
+		covers: func(c cell) bool {
+			return c.backend.tx.side == beforeGuard && c.backend.isStock && c.op.name == "stage-table" && c.fault.name == "disconnect-after"
 		},
 	},
 	briefWaits,
