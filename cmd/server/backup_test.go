@@ -139,4 +139,9 @@ func TestDocumentedRestore(t *testing.T) {
 	page.run("rm onceberg-data/warehouse/large/data-9000.avro")
 	p = start(t, "--data-folder", data)
 	expectCheck("404")
+	p.stop()
+
+	page.run("rm onceberg-data/warehouse/large/list.avro")
+	p = start(t, "--data-folder", data)
+	expectCheck("503")
 }

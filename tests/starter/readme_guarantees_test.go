@@ -17,8 +17,7 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// guarantees maps each way of resending an append to the checks of what docs/library/guarantees.md
-// promises for it.
+// guarantees maps each way of resending an append to its checks.
 var guarantees = map[string][]func(*deployment){
 	"after a lost response":                    {retryAfterLostResponse},
 	"during the first attempt":                 {retryDuringAttempt},
