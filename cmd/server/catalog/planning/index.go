@@ -48,7 +48,8 @@ type manifest struct {
 	addedBy *int64
 	// cautious lets null and NaN partitions match inequalities. Java's planner returns such files
 	// and its overwrites delete them, so omitting them would lose rows. It is false for a data
-	// manifest that Java skips, which is read only in case its summaries omit values.
+	// manifest that Java skips, which is read only in case its summaries omit values. For
+	// PyIceberg, which filters rows itself and accepts NaN partitions, it is always true.
 	cautious bool
 }
 
@@ -202,7 +203,7 @@ func (p *Plan) findManifests(ctx context.Context, files iceio.IO, snapshot *tabl
 		if !p.filter.root.mayMatch(spec.manifestEvaluator(file, possibleRange), false) {
 			continue
 		}
-		cautious := !isData || p.filter.root.mayMatch(spec.manifestEvaluator(file, statedRange), false)
+		cautious := !isData || p.source.Client == PyIceberg || p.filter.root.mayMatch(spec.manifestEvaluator(file, statedRange), false)
 		found = append(found, manifest{file, addedBy, cautious})
 	}
 	return found, nil

@@ -102,6 +102,9 @@ type writerForm struct {
 	// version is the manifests' format version, and content is what the delete manifest's header says.
 	version, content string
 	filter           string
+	// isForJava plans for Java. The default is PyIceberg, the only client that accepts files without
+	// partition values.
+	isForJava bool
 	// want is part of the planner's result or error. By default, the delete applies.
 	want      string
 	isCorrupt bool
@@ -135,6 +138,7 @@ func writerForms() map[string]writerForm {
 		asBytes   = edits{`1000,"type":["null","string"]`, `1000,"type":"bytes"`}
 		double    = edits{`"string"`, `"double"`}
 		onlyNaN   = nullValue.and("true", "false")
+		deniesNaN = edits{`{"name":"lower_bound"`, `{"name":"contains_nan","type":"boolean"},{"name":"lower_bound"`, "true", `true,"contains_nan":false`}
 		belowB    = predicate("lt", "c", `,"value":"b"`)
 		aboveOne  = predicate("gt", "c", `,"value":1`)
 	)
@@ -164,12 +168,13 @@ func writerForms() map[string]writerForm {
 			version: "1", want: noDeletes,
 		},
 
-		"only null, <":         {list: nullValue, data: nullValue, filter: belowB, want: noFiles},
-		"only null, not >":     {list: nullValue, data: nullValue, filter: `{"type":"not","child":` + predicate("gt", "c", `,"value":"b"`) + "}", want: noFiles},
-		"only null, truncated": {table: edits{"identity", "truncate[1]"}, list: nullValue, data: nullValue, filter: belowB, want: noFiles},
+		"only null, <":         {list: nullValue, data: nullValue, filter: belowB, isForJava: true, want: noFiles},
+		"only null, not >":     {list: nullValue, data: nullValue, filter: `{"type":"not","child":` + predicate("gt", "c", `,"value":"b"`) + "}", isForJava: true, want: noFiles},
+		"only null, truncated": {table: edits{"identity", "truncate[1]"}, list: nullValue, data: nullValue, filter: belowB, isForJava: true, want: noFiles},
 		"only null, < or null": {list: nullValue, data: nullValue, deletes: nullValue, filter: `{"type":"or","left":` + belowB + `,"right":` + predicate("is-null", "c", "") + "}"},
-		"only NaN, >":          {table: double, list: onlyNaN, data: nan, deletes: nan, filter: aboveOne, want: noFiles},
-		"only NaN, <=":         {table: double, list: onlyNaN, data: nan, deletes: nan, filter: predicate("lt-eq", "c", `,"value":1`), want: noFiles},
+		"only NaN, >":          {table: double, list: onlyNaN, data: nan, deletes: nan, filter: aboveOne, isForJava: true, want: noFiles},
+		"only NaN, <=":         {table: double, list: onlyNaN, data: nan, deletes: nan, filter: predicate("lt-eq", "c", `,"value":1`), isForJava: true, want: noFiles},
+		"only NaN, not <":      {table: double, list: nullValue.and(deniesNaN...), data: nan, deletes: nan, filter: `{"type":"not","child":` + predicate("lt", "c", `,"value":1`) + "}"},
 		"no bounds, <":         {list: nullValue, filter: belowB},
 		"null among values, <": {data: nullValue, deletes: nullValue, filter: belowB},
 		"NaN among values, >":  {table: double, data: nan, deletes: nan, filter: aboveOne},
@@ -188,7 +193,7 @@ func writerForms() map[string]writerForm {
 
 		"NaN that the summary denies": {
 			table: double, data: nan, deletes: nan, filter: predicate("is-nan", "c", ""),
-			list: edits{`{"name":"lower_bound"`, `{"name":"contains_nan","type":"boolean"},{"name":"lower_bound"`, "true", `true,"contains_nan":false`},
+			list: deniesNaN,
 		},
 		"a missing data value":           {data: otherID, want: noValue},
 		"a missing delete value":         {deletes: otherID, want: noValue},
@@ -239,7 +244,11 @@ func TestFormsOfOtherWriters(t *testing.T) {
 		}
 		metadata := form.table.and("amount", "c", "decimal(38, 2)", "string").apply(t, partitioned)
 		of := tables.NewTable("/w/0.metadata.json", []byte(metadata))
-		got, err := describePlan(t, of, storage, cmp.Or(form.filter, "true"))
+		client := planning.PyIceberg
+		if form.isForJava {
+			client = planning.Java
+		}
+		got, err := describePlan(t, of, storage, client, cmp.Or(form.filter, "true"))
 		if fault.Is(err, fault.Unsupported) {
 			got = fmt.Sprint(err, errors.Unwrap(err))
 		}
@@ -258,8 +267,8 @@ func TestFormsOfOtherWriters(t *testing.T) {
 	}
 }
 
-// describePlan plans for PyIceberg, the only client that accepts files without partition values.
-func describePlan(t *testing.T, of *tables.Table, storage iceio.IO, filter string) (string, error) {
+// describePlan plans a scan, and summarizes its files.
+func describePlan(t *testing.T, of *tables.Table, storage iceio.IO, client planning.Client, filter string) (string, error) {
 	scanned, err := icebergtypes.NewScanMetadata(of)
 	if err != nil {
 		t.Fatal(err)
@@ -268,7 +277,7 @@ func describePlan(t *testing.T, of *tables.Table, storage iceio.IO, filter strin
 	if err != nil {
 		t.Fatal(err)
 	}
-	part, err := planning.NewPlanner(2).FirstPart(t.Context(), scan, planning.Source{Table: scanned, Files: storage, Client: planning.PyIceberg})
+	part, err := planning.NewPlanner(2).FirstPart(t.Context(), scan, planning.Source{Table: scanned, Files: storage, Client: client})
 	if err != nil {
 		return "", err
 	}
