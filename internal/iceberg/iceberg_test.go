@@ -223,6 +223,7 @@ func TestEngineQuirks(t *testing.T) {
 		{"Apache-HttpClient/5.5", "Apache Iceberg 1.10.1 (commit 0123456)", oldJava},
 		{"Apache-HttpClient/5.4", "Apache Iceberg 1.9.1 (commit 0123456)", resendingJava},
 		{"Apache-HttpClient/5.4", "Apache Iceberg unspecified (commit 0123456)", resendingJava},
+		{"Apache-HttpClient/5.4", "Apache Iceberg unknown (commit unknown)", resendingJava},
 		{"Apache-HttpClient/5.3", "Apache Iceberg 1.5.2-amzn-0 (commit 0123456)", resendingJava},
 		{"Apache-HttpClient/5.2", "Apache Iceberg 1.4.3 (commit 0123456)", oldJava},
 		{"Apache-HttpClient/5.1", "Apache Iceberg 0.14.1 (commit 0123456)", oldJava},

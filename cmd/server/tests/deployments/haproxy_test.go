@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
@@ -50,25 +51,35 @@ func TestHAProxyAfterCrash(t *testing.T) {
 	}
 }
 
-// When no node is ready, HAProxy's own 503 must not make older Java delete a commit's files.
+// When no node is ready, HAProxy's own 503 must not make older Java delete a commit's files. It
+// must agree with our servers about which versions are old; these are TestEngineQuirks's.
 func TestHAProxyWithoutNodes(t *testing.T) {
 	t.Parallel()
 	testkit.SkipIfShort(t, "needs HAProxy")
 	url := startHAProxy(t, "127.0.0.1:"+testkit.FreePort(t))
-	for _, c := range []struct {
-		method, client string
-		code           int
-	}{
-		{"POST", "Apache Iceberg 1.6.1 (commit 0123456)", 500},
-		{"POST", "Apache Iceberg unspecified (commit 0123456)", 500},
-		{"POST", "Apache Iceberg 1.10.1 (commit 0123456)", 500},
-		{"POST", "Apache Iceberg 1.11.0 (commit 0123456)", 503},
-		{"POST", "", 503},
-		{"GET", "Apache Iceberg 1.6.1 (commit 0123456)", 503},
+	for _, client := range []string{
+		"Apache Iceberg 2.0.0",
+		"Apache Iceberg 1.12.0",
+		"Apache Iceberg 1.11.0-SNAPSHOT (commit 0123456)",
+		"Apache Iceberg 1.10.1 (commit 0123456)",
+		"Apache Iceberg 1.9.1 (commit 0123456)",
+		"Apache Iceberg unspecified (commit 0123456)",
+		"Apache Iceberg unknown (commit unknown)",
+		"Apache Iceberg 1.5.2-amzn-0 (commit 0123456)",
+		"Apache Iceberg 1.4.3 (commit 0123456)",
+		"Apache Iceberg 0.14.1 (commit 0123456)",
+		"PyIceberg 0.12.0",
+		"",
 	} {
-		status, code := sendWithHeader(t, c.method, url+"/v1/namespaces/n/tables/t", "X-Client-Version", c.client)
-		if status != http.StatusServiceUnavailable || code != c.code {
-			t.Errorf("%s from %q returned %d with code %d, want 503 with %d", c.method, c.client, status, code, c.code)
+		for _, method := range []string{"GET", "POST"} {
+			want := http.StatusServiceUnavailable
+			if method == "POST" && iceberg.EngineOf(http.Header{"X-Client-Version": {client}}).DeletesAfterUnavailable() {
+				want = http.StatusInternalServerError
+			}
+			status, code := sendWithHeader(t, method, url+"/v1/namespaces/n/tables/t", "X-Client-Version", client)
+			if status != http.StatusServiceUnavailable || code != want {
+				t.Errorf("%s from %q returned %d with code %d, want 503 with %d", method, client, status, code, want)
+			}
 		}
 	}
 }
