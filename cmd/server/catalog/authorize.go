@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"net/url"
 	"strings"
 
@@ -19,7 +18,7 @@ type Action string
 // The actions. A rename requires ActionDrop and ActionRead on the old name, and ActionCreate on the
 // new one.
 const (
-	// ActionList lists the names in a namespace.
+	// ActionList lists the names in a namespace, and checks whether the namespace exists.
 	ActionList Action = "list"
 	// ActionRead loads metadata and reads files.
 	ActionRead Action = "read"
@@ -103,6 +102,9 @@ type PatternAuthorizer interface {
 // files of other tables or views, the catalog consults the authorizer about those too. A nil
 // authorizer allows everything. Authorize must be called before the catalog serves requests.
 //
+// Two denials lead to further calls. namespaceExists is also allowed with ActionList. A load of a
+// name below a readable table, such as orders.files, gets 404 if nothing can exist there.
+//
 // The hook also rejects bodies that exceed Config.Limits. It reads the body only if the authorizer
 // allows at least one of the operation's actions on the name in the path.
 func (c *Catalog) Authorize(a Authorizer) func(context.Context, *runtime.Request) error {
@@ -110,6 +112,9 @@ func (c *Catalog) Authorize(a Authorizer) func(context.Context, *runtime.Request
 	c.claims.SetRules(rulesOf(a))
 	return func(ctx context.Context, req *runtime.Request) error {
 		markJavaLoad(req)
+		if req.Operation.ID == "loadTable" && req.RawPathValue("namespace") == "" {
+			return noTableInRoot()
+		}
 		if a == nil {
 			return c.checkAndAuditBody(ctx, req)
 		}
@@ -129,16 +134,21 @@ func rulesOf(a Authorizer) *claims.Rules {
 	return rules
 }
 
-// adaptAuthorizer adapts an authorizer method for claims.Rules. Only a 5xx *runtime.Error is passed
-// on as an error; any other error counts as a denial.
+// adaptAuthorizer adapts an authorizer method for claims.Rules.
 func adaptAuthorizer(allows func(context.Context, string, Access) (bool, error)) func(context.Context, claims.Right) (bool, error) {
 	return func(ctx context.Context, r claims.Right) (bool, error) {
 		allowed, err := allows(ctx, runtime.Principal(ctx), Access{Action(r.Action), string(r.Kind), r.Namespace, r.Name})
-		if response, ok := errors.AsType[*runtime.Error](err); ok && !isClientError(response) {
-			return false, err
-		}
-		return allowed && err == nil, nil
+		return allowed && err == nil, authorizerOutage(err)
 	}
+}
+
+// authorizerOutage returns err if it is a 5xx *runtime.Error, and otherwise nil. When the catalog
+// asks about an access other than the request's own, any other error counts as a denial.
+func authorizerOutage(err error) error {
+	if response, ok := errors.AsType[*runtime.Error](err); ok && !isClientError(response) {
+		return err
+	}
+	return nil
 }
 
 // accessRule describes the accesses that an operation requires.
@@ -199,9 +209,12 @@ func (c *Catalog) authorizeRequest(ctx context.Context, req *runtime.Request) er
 	if err != nil {
 		return err
 	}
-	if rule.fromBody == nil {
+	switch {
+	case isLookup(req.Operation.ID):
+		err = c.checkLookup(ctx, req.Principal, accesses[0])
+	case rule.fromBody == nil:
 		err = c.checkAll(ctx, req.Principal, accesses)
-	} else {
+	default:
 		err = c.checkAny(ctx, req.Principal, accesses)
 	}
 	if err != nil {
@@ -236,7 +249,7 @@ func (c *Catalog) checkAny(ctx context.Context, principal string, accesses []Acc
 	if len(accesses) == 0 {
 		return nil
 	}
-	return runtime.Errorf(http.StatusForbidden, "", "Not authorized to %s", accesses[0])
+	return notAuthorized(accesses[0])
 }
 
 // pathAccesses returns one access per action for the object named in the request path. A name or

@@ -119,6 +119,9 @@ var accessCases = []struct {
 	{"registerView", "POST", testNamespace + "/register-view", registration("o /", "file:/x"), []string{"create VIEW"}},
 }
 
+// alternativeActions lists the operations that another action also allows.
+var alternativeActions = map[string]catalog.Action{"namespaceExists": catalog.ActionList}
+
 // Each operation needs all of its accesses.
 func TestAccesses(t *testing.T) {
 	t.Parallel()
@@ -143,7 +146,9 @@ func TestAccesses(t *testing.T) {
 			t.Errorf("%s needs %q; want %q", c.operation, got, want)
 		}
 		for _, denied := range want {
-			allBut := &authorizer{allow: func(_ string, a catalog.Access) (bool, error) { return accessText(a) != denied, nil }}
+			allBut := &authorizer{allow: func(_ string, a catalog.Access) (bool, error) {
+				return accessText(a) != denied && a.Action != alternativeActions[c.operation], nil
+			}}
 			r := send(newAuthorizedHandler(t, config, allBut), "ann", c.method, c.path, c.body)
 			if r.status != 403 || c.method != "HEAD" && !strings.Contains(r.text, "ForbiddenException") {
 				t.Errorf("%s without %q returned %d %s, want 403 ForbiddenException", c.operation, denied, r.status, r.text)
@@ -188,6 +193,9 @@ func TestDocumentedActions(t *testing.T) {
 		t.Fatal(err)
 	}
 	operations := map[string][]string{}
+	for operation, action := range alternativeActions {
+		operations[string(action)] = append(operations[string(action)], operation)
+	}
 	for _, c := range accessCases {
 		for _, access := range c.want {
 			action, _, _ := strings.Cut(access, " ")
@@ -354,6 +362,9 @@ func FuzzAccesses(f *testing.F) {
 		for _, target := range []string{"/v1/namespaces/" + segment + "/tables/" + table, "/v1/namespaces/" + segment + "/views/" + table} {
 			calls = 0
 			r := send(handler, "ann", "GET", target, "")
+			if segment == "" {
+				continue // names no object, so the authorizer isn't asked
+			}
 			if name := strings.Join(append(slices.Clone(last.Namespace), last.Name), "."); r.status == 404 && (calls != 1 || !strings.HasSuffix(r.message(), ": "+name)) {
 				t.Errorf("%s: the authorizer saw %+v, but the 404 names another object: %s", target, last, r.text)
 			}

@@ -29,6 +29,16 @@ func noSuchEntry(id entry.Identifier, kind database.Kind) *runtime.Error {
 	return notFound("NoSuch"+title+"Exception", "%s does not exist: %s", title, id)
 }
 
+// noTableInRoot returns the 404 for a table load with an empty namespace. If sales.history doesn't
+// exist, Java takes it for a metadata table, and loads a table named sales from the root.
+func noTableInRoot() *runtime.Error {
+	return notFound("NoSuchTableException", "Table does not exist: the namespace is empty")
+}
+
+func notAuthorized(access Access) *runtime.Error {
+	return runtime.Errorf(http.StatusForbidden, "", "Not authorized to %s", access)
+}
+
 func alreadyExists(format string, args ...any) *runtime.Error {
 	return runtime.Errorf(http.StatusConflict, "AlreadyExistsException", format, args...)
 }

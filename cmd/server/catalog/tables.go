@@ -24,6 +24,9 @@ func (c *Catalog) getTable(ctx context.Context, name string) (entry.Identifier, 
 // credentials always gets a full response, because after a 304 it would keep using old credentials
 // that may have expired.
 func (c *Catalog) loadTable(ctx context.Context, in generated.LoadTableInput) (*generated.LoadTableResult, error) {
+	if in.Namespace == "" { // Authorize checks this too, but that hook is optional
+		return nil, noTableInRoot()
+	}
 	mode := tables.AllSnapshots
 	if given := in.Snapshots; given != nil {
 		var err error

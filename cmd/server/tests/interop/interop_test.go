@@ -86,6 +86,7 @@ func suites(s interop.Subject) []interop.Suite {
 	if s.Logins {
 		all = append(all,
 			interop.Suite{Name: "java-login", AtLeast: 17, Run: runJavaLogins},
+			interop.Suite{Name: "java-rules", AtLeast: 4, Run: runJavaDocumentedRules},
 			interop.Suite{Name: "pyiceberg-login", AtLeast: 9, Run: withLogins(interop.PyIcebergTests("test_login.py"))},
 			interop.Suite{Name: "iceberg-go-login", AtLeast: 8, Run: withLogins(icebergGo("-run=TestLogin"))})
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/auth/authtest"
 	"github.com/onceberg/onceberg/internal/testkit/interop"
 	"github.com/onceberg/onceberg/internal/testkit/interop/report"
+	"github.com/onceberg/onceberg/internal/testkit/manual"
 )
 
 // principal has a static token, and a client ID and secret for obtaining more tokens.
@@ -48,7 +49,7 @@ const rules = `rules:
 // startWithTokens starts a server that accepts the tokens and secrets of the principals.
 func startWithTokens(t *testing.T, r interop.Run, principals []principal) interop.Server {
 	t.Helper()
-	return startWithRules(t, r, "known", tokenSettings(t, principals)...)
+	return startWithRules(t, r, "known", rules, tokenSettings(t, principals)...)
 }
 
 // tokenSettings returns server flags that accept the principals' tokens and secrets.
@@ -69,7 +70,7 @@ func tokenSettings(t *testing.T, principals []principal) []string {
 }
 
 // startWithRules starts another server of the run's subject, with rules.
-func startWithRules(t *testing.T, r interop.Run, name string, settings ...string) interop.Server {
+func startWithRules(t *testing.T, r interop.Run, name, rules string, settings ...string) interop.Server {
 	t.Helper()
 	r.Dir = filepath.Join(r.Dir, name)
 	if err := os.MkdirAll(r.Dir, 0o755); err != nil {
@@ -115,14 +116,21 @@ func newProvider(t *testing.T, principals []principal) *provider {
 // startWithOpenID starts a server that accepts the provider's tokens.
 func startWithOpenID(t *testing.T, r interop.Run, p *provider) interop.Server {
 	t.Helper()
-	return startWithRules(t, r, "openid", "--auth.type=oidc", "--auth.oidc.issuer="+p.issuer.URL, "--auth.oidc.audience="+audience)
+	return startWithRules(t, r, "openid", rules, p.settings()...)
+}
+
+// settings returns server flags that accept the provider's tokens.
+func (p *provider) settings() []string {
+	return []string{"--auth.type=oidc", "--auth.oidc.issuer=" + p.issuer.URL, "--auth.oidc.audience=" + audience}
 }
 
 // token returns a token of a principal that expires after the given time.
-func (p *provider) token(c principal, after time.Duration) string {
-	return p.issuer.Token(map[string]any{
-		"iss": p.issuer.URL, "aud": audience, "sub": c.name, "exp": time.Now().Add(after).Unix(),
-	})
+func (p *provider) token(c principal, after time.Duration, groups ...string) string {
+	claims := map[string]any{"iss": p.issuer.URL, "aud": audience, "sub": c.name, "exp": time.Now().Add(after).Unix()}
+	if groups != nil {
+		claims["groups"] = groups
+	}
+	return p.issuer.Token(claims)
 }
 
 // ServeHTTP issues a token for a client ID and secret in the form or the Authorization header.
@@ -171,6 +179,18 @@ func runJavaLogins(ctx context.Context, t *testing.T, r interop.Run) ([]report.T
 		properties["interop."+name] = value
 	}
 	return interop.JUnit(ctx, t, r, properties, append(interop.Selectors(interop.JavaPackage+"LoginTest", nil), interop.Selectors(interop.JavaPackage+"RightsTest", nil)...)...)
+}
+
+// runJavaDocumentedRules runs Apache's Java client under the example rules of docs/server/access.md.
+func runJavaDocumentedRules(ctx context.Context, t *testing.T, r interop.Run) ([]report.Test, error) {
+	example := manual.CodeBlock.FindStringSubmatch(sectionOf(t, "docs/server/access.md", "Permissions"))[2]
+	p := newProvider(t, nil)
+	r.Server = startWithRules(t, r, "documented", example, p.settings()...)
+	properties := map[string]string{
+		"interop.spark-etl-openid": p.token(principal{name: "spark-etl"}, time.Hour),
+		"interop.analyst-openid":   p.token(principal{name: "ann"}, time.Hour, "analysts"),
+	}
+	return interop.JUnit(ctx, t, r, properties, interop.Selectors(interop.JavaPackage+"DocumentedRulesTest", nil)...)
 }
 
 // withLogins wraps a suite to run against a server with authentication, passing it the tokens and
