@@ -213,16 +213,15 @@ func TestBriefDiff(t *testing.T) {
 		t.Errorf("gen diff --brief = %+v, want the exit code and warnings of %+v", brief, full)
 	}
 	for text, want := range map[string]bool{
-		"added    operations.payments.find:": true,
-		"removed  operations.listPayments:":  true,
-		"added    field API.PaymentsFind":    true,
-		"removed  field API.ListPayments":    true,
-		"Go symbols differ":                  true,
-		"may break clients or servers":       true,
-		"Other Go changes":                   false,
-		"added    type PaymentsFindInput":    false,
-		"Spec changes":                       false,
-		`"integer" -> "number"`:              false,
+		"removed  type ListPaymentsInput": true,
+		"added    field API.PaymentsFind": true,
+		"removed  field API.ListPayments": true,
+		"Go symbols differ":               true,
+		"may break clients or servers":    true,
+		"Other Go changes":                false,
+		"added    type PaymentsFindInput": false,
+		"Spec changes":                    false,
+		`"integer" -> "number"`:           false,
 	} {
 		line := regexp.MustCompile(".*" + text + ".*").FindString(full.stdout)
 		if line == "" || strings.Contains(brief.stdout, line) != want {

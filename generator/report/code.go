@@ -210,8 +210,10 @@ func (d Diff) writeCode(w io.Writer, brief bool) {
 		}
 	}
 	breaking := d.breakingGoChanges()
+	listed := d.Go[:breaking]
 	otherTitle, others := "Other Go changes", d.goSection(d.Go[breaking:])
 	if brief {
+		listed = d.collapseRemovedTypes(listed)
 		otherTitle, others = "Operations", d.operationLines(d.Go[breaking:])
 	}
 	for _, section := range []struct {
@@ -221,7 +223,7 @@ func (d Diff) writeCode(w io.Writer, brief bool) {
 		{d.New.KeyHeader, keys},
 		{"Rules", rules},
 		{"Requests that may now be rejected or reach another function", requests},
-		{"Go changes that may break your code", d.goSection(d.Go[:breaking])},
+		{"Go changes that may break your code", d.goSection(listed)},
 		{otherTitle, others},
 	} {
 		if len(section.lines) > 0 {
@@ -231,6 +233,22 @@ func (d Diff) writeCode(w io.Writer, brief bool) {
 	if !brief && len(d.Keys)+len(d.Rules)+len(d.Go)+len(requests) > 0 && len(d.Changes) > 0 {
 		fmt.Fprintln(w, "Spec changes:")
 	}
+}
+
+// collapseRemovedTypes returns changes without the members and constants that were removed along
+// with a listed type.
+func (d Diff) collapseRemovedTypes(changes []GoChange) []GoChange {
+	isRemovedType := map[string]bool{}
+	for _, c := range changes {
+		isRemovedType[c.Symbol] = c.Kind == "type" && c.New == "" && !d.restored[c.Symbol]
+	}
+	return slices.DeleteFunc(slices.Clone(changes), func(c GoChange) bool {
+		owner, _, hasOwner := strings.Cut(c.Symbol, ".")
+		if c.Kind == "const" {
+			owner, _, hasOwner = strings.Cut(c.Old, " = ") // see symbol.String
+		}
+		return c.New == "" && hasOwner && isRemovedType[owner]
+	})
 }
 
 // operationLines formats the API fields among changes, and the added and removed operations.

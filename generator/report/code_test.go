@@ -1,6 +1,7 @@
 package report_test
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
@@ -63,6 +64,54 @@ func TestCompareWithCode(t *testing.T) {
 		var text strings.Builder
 		if err != nil || d.WriteText(&text) != nil || !strings.Contains(text.String(), c.want) {
 			t.Errorf("CompareWithCode with models %d, replacing %q with %q: error = %v, want nil and %q in:\n%s", c.models, c.old, c.new, err, c.want, &text)
+		}
+	}
+}
+
+func TestWriteBrief(t *testing.T) {
+	t.Parallel()
+	longPath := strings.Repeat("/loans", 30)
+	for name, test := range map[string]struct{ old, new, want, omitted string }{
+		"a removed struct": {
+			old: "shelf:", new: "rack:",
+			want: "removed  type LoanShelf struct\n", omitted: "DueAt",
+		},
+		"a removed enum": {
+			old: "grade:", new: "mark:",
+			want: "removed  type LoanGrade string\n", omitted: "const LoanGrade",
+		},
+		"a constant of a remaining type": {
+			old: "A+, A, A-", new: "A, A-",
+			want: ` LoanGrade = "A+"`, omitted: "schemas.Loan",
+		},
+		"a field of a remaining type": {
+			old: "days:", new: "weeks:",
+			want: "removed  field Loan.Days ", omitted: "Weeks",
+		},
+		"a removed operation": {
+			old: "lend", new: "borrow",
+			want: "removed  operations.lend: POST /loans\n         may break clients", omitted: `{"route"`,
+		},
+		"an added operation with a long path": {
+			old: "paths:", new: "paths:\n  " + longPath + `: {get: {operationId: find, responses: {"204": {description: done}}}}`,
+			want: "added    operations.find: GET " + longPath + "\n", omitted: `{"route"`,
+		},
+	} {
+		config := generator.DefaultConfig()
+		config.Spec, config.Models = "desk.yaml", 2
+		d, err := report.CompareWithCode(analyze(t, desk, config), analyze(t, strings.Replace(desk, test.old, test.new, 1), config))
+		if err != nil {
+			t.Fatal(err)
+		}
+		var brief, full strings.Builder
+		if err := errors.Join(d.WriteBrief(&brief), d.WriteText(&full)); err != nil {
+			t.Fatal(err)
+		}
+		if !strings.Contains(brief.String(), test.want) || strings.Contains(brief.String(), test.omitted) {
+			t.Errorf("%s: want %q but not %q in:\n%s", name, test.want, test.omitted, &brief)
+		}
+		if !strings.Contains(full.String(), test.omitted) {
+			t.Errorf("%s: want %q in the full output:\n%s", name, test.omitted, &full)
 		}
 	}
 }

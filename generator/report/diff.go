@@ -29,7 +29,7 @@ type Diff struct {
 	source        generator.Source
 	newOperations []plan.Operation
 
-	operations []Change // the changes that add or remove an operation
+	operations []Change // the added and removed operations, with their routes as Old and New
 }
 
 // Change is a difference between two specs. Old is empty if the value was added, and New if it was
@@ -185,6 +185,8 @@ func (d *Diff) addChanges(place, keyword string, old, new *document.Node) {
 		change := Change{place, oldText, newText, u.affectedSides(effectOf(keyword, old, new)), u.operations}
 		d.Changes = append(d.Changes, change)
 		if keyword == "operations{}" {
+			change.Old = routeOf(old)
+			change.New = routeOf(new)
 			d.operations = append(d.operations, change)
 		}
 	}
@@ -210,6 +212,11 @@ func jsonOf(n *document.Node) string {
 		return ""
 	}
 	return string(n.JSON())
+}
+
+// routeOf returns an operation's method and path, or "" for nil. Control characters stay escaped.
+func routeOf(operation *document.Node) string {
+	return strings.Trim(jsonOf(operation.Get("route")), `"`)
 }
 
 // child is a field of an object or an element of an array.
@@ -271,7 +278,8 @@ func valuesByKey(list []child) map[string]*document.Node {
 func (d Diff) WriteText(w io.Writer) error { return d.write(w, false) }
 
 // WriteBrief is like [Diff.WriteText], but only counts the compatible Go changes and the spec
-// changes, except for those that add or remove an operation.
+// changes, except for those that add or remove an operation. It lists a removed type without its
+// members and constants.
 func (d Diff) WriteBrief(w io.Writer) error { return d.write(w, true) }
 
 func (d Diff) write(w io.Writer, brief bool) error {
@@ -283,6 +291,8 @@ func (d Diff) write(w io.Writer, brief bool) error {
 			breaking++
 		}
 		if !brief {
+			c.Old = shorten(c.Old)
+			c.New = shorten(c.New)
 			fmt.Fprintln(w, c.describe())
 		}
 	}
@@ -297,11 +307,11 @@ func (d Diff) write(w io.Writer, brief bool) error {
 }
 
 func (c Change) describe() string {
-	line := fmt.Sprintf("changed  %s: %s -> %s", c.Place, shorten(c.Old), shorten(c.New))
+	line := fmt.Sprintf("changed  %s: %s -> %s", c.Place, c.Old, c.New)
 	if c.Old == "" {
-		line = fmt.Sprintf("added    %s: %s", c.Place, shorten(c.New))
+		line = fmt.Sprintf("added    %s: %s", c.Place, c.New)
 	} else if c.New == "" {
-		line = fmt.Sprintf("removed  %s: %s", c.Place, shorten(c.Old))
+		line = fmt.Sprintf("removed  %s: %s", c.Place, c.Old)
 	}
 	if len(c.Breaks) > 0 {
 		line += fmt.Sprintf("\n         may break %s: %s", strings.Join(c.Breaks, " and "), strings.Join(c.Operations, ", "))
