@@ -13,7 +13,7 @@ func newVendorCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "vendor [CLONE]",
 		Short: "Copy onceberg into your module, so that it builds on other machines",
-		Long: "vendor copies the library and its commands, without tests or docs, from a clone of\n" +
+		Long: "vendor copies the library, its commands and its manual, without tests, from a clone of\n" +
 			"onceberg to third_party/onceberg, and points the replace directive in go.mod at the\n" +
 			"copy. Commit that directory, and run vendor again to upgrade it.\n\n" +
 			"CLONE defaults to the clone named in go.mod, or else the one gen was built from. In a\n" +

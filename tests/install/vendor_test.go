@@ -32,6 +32,7 @@ func TestProjectWorksWithoutOriginalClone(t *testing.T) {
 
 	run(t, root, "git clone -q first/lake second/app; mv first hidden")
 	run(t, colleague, `go generate ./...; go tool gen check; go test -vet=off ./...; test -z "$(git status --porcelain)"`)
+	run(t, colleague, `pages=$(grep -oE 'docs/[a-z/-]+\.md' README.md); cd third_party/onceberg; ls $pages docs/patches/*.patch`)
 	page, err := os.ReadFile("../../docs/tasks/build-elsewhere.md")
 	if err != nil {
 		t.Fatal(err)
@@ -58,6 +59,10 @@ func TestProjectWorksWithoutOriginalClone(t *testing.T) {
 	if printed := run(t, colleague, upgrade+"../../hidden/gen vendor ../../hidden/onceberg"); !strings.Contains(printed, "commit changed: 0123abcd -> ") {
 		t.Errorf("the upgrade does not name the commits:\n%s", printed)
 	}
+	// Only the manual's regular files are copied, and a clone doesn't need the manual.
+	run(t, colleague, `clone=../../hidden/onceberg; echo 'package docs' > $clone/docs/doc.go; ln -s missing $clone/docs/link.md
+		../../hidden/gen vendor $clone; test ! -e `+library+`/docs/doc.go -a ! -L `+library+`/docs/link.md
+		rm -r $clone/docs; ../../hidden/gen vendor $clone; test ! -e `+library+`/docs`)
 	for command, want := range map[string]string{
 		"../../hidden/gen vendor":            "no longer there",
 		"../../hidden/gen vendor " + library: "is itself a copy",

@@ -3,9 +3,11 @@ package starter
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"go/parser"
 	"go/token"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -25,11 +27,11 @@ type listedPackage struct {
 // path. All such packages are copied, so that adding an import doesn't require vendoring again.
 func isPublicPackage(path string) bool {
 	segments := strings.Split(path, "/")
-	return !slices.Contains(segments, "internal") && !slices.Contains([]string{"tests", "examples"}, segments[0]) && path != "cmd/demo"
+	return !slices.Contains(segments, "internal") && !slices.Contains([]string{"docs", "tests", "examples"}, segments[0]) && path != "cmd/demo"
 }
 
-// libraryFiles returns the files of the public packages and their dependencies, keyed by path
-// within the clone. It omits tests, and includes the files for every operating system.
+// libraryFiles returns the files of the public packages and their dependencies, and the manual,
+// keyed by path within the clone. It omits tests, and includes the files for every operating system.
 func libraryFiles(ctx context.Context, clone string) (map[string][]byte, error) {
 	packages, err := listPackages(ctx, clone)
 	if err != nil {
@@ -41,7 +43,11 @@ func libraryFiles(ctx context.Context, clone string) (map[string][]byte, error) 
 			needed = append(needed, path)
 		}
 	}
-	names := []string{"go.mod", ".gitattributes", "LICENSE", "NOTICE"}
+	names, err := manualFiles(clone)
+	if err != nil {
+		return nil, fmt.Errorf("list the manual in %s: %w", clone, err)
+	}
+	names = append(names, "go.mod", ".gitattributes", "LICENSE", "NOTICE")
 	for i := 0; i < len(needed); i++ { // the loop appends the imports
 		p := packages[needed[i]]
 		isTest := func(name string) bool { return strings.HasSuffix(name, "_test.go") }
@@ -62,6 +68,21 @@ func libraryFiles(ctx context.Context, clone string) (map[string][]byte, error) 
 		}
 	}
 	return files, nil
+}
+
+// manualFiles returns the paths of the regular files in a clone's docs directory, if it has one. It
+// omits Go files, which would add packages to the copy.
+func manualFiles(clone string) (names []string, err error) {
+	if _, err := os.Stat(filepath.Join(clone, "docs")); errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	err = fs.WalkDir(os.DirFS(clone), "docs", func(name string, file fs.DirEntry, err error) error {
+		if err == nil && file.Type().IsRegular() && filepath.Ext(name) != ".go" {
+			names = append(names, filepath.FromSlash(name))
+		}
+		return err
+	})
+	return names, err
 }
 
 // listPackages returns a clone's packages, keyed by module-relative path.
