@@ -24,7 +24,7 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(testdb.Main(m)) }
+func TestMain(m *testing.M) { goleak.VerifyTestMain(testproc.Main(testdb.Main(m))) }
 
 const testTimeout = 2 * time.Minute
 
