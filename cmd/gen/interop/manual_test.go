@@ -112,7 +112,7 @@ func (r *reader) prepareTutorial() {
 		// The vet checks in go test would reanalyze all dependencies, whereas go vet shares its
 		// cache with make vet.
 		"go test ", "go vet ./...; go test -vet=off ",
-		"python3 -m venv .venv\n.venv/bin/pip install --quiet 'pyiceberg[pyarrow]'\n", "ln -s '"+filepath.Dir(filepath.Dir(python))+"' .venv\n",
+		"python3 -m venv .venv\n.venv/bin/pip install --quiet 'pyiceberg[pyarrow]==0.12.0'\n", "ln -s '"+filepath.Dir(filepath.Dir(python))+"' .venv\n",
 	)
 }
 
