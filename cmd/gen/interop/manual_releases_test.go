@@ -12,7 +12,8 @@ import (
 // current library. An application keeps these files for years, so a page may use only the names and lines that all of them have.
 func TestTasksOnEarlierStarters(t *testing.T) {
 	interop.SkipIfShort(t)
-	for _, commit := range []string{"b254ba2e", "01f9ed2d", "f85a20b0", "f070de08", "30f1069c", "a9880cc9", "9c27eaf5", "571d1826"} { // 0.6 to 0.13
+	// List a release only if its starter's non-generated Go code changed, ignoring comments.
+	for _, commit := range []string{"b254ba2e", "01f9ed2d", "f070de08", "30f1069c", "a9880cc9", "9c27eaf5"} { // 0.6, 0.7, 0.9 to 0.12
 		t.Run(commit, func(t *testing.T) {
 			r := newReader(t)
 			r.InitWithRelease(commit)
