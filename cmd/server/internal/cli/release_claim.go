@@ -21,7 +21,9 @@ func newReleaseClaimCommand(file *string) *cobra.Command {
 			"access to them. A directory that holds files from any of its table's snapshots cannot be\n" +
 			"released. Other namespaces can use the directory once the last credentials for it expire, or\n" +
 			"after a second release-claim.\n\n" +
-			"To take a table out of a shared directory:\n\n" +
+			"If a table is a registered copy of another, drop it without purging and release its claim.\n" +
+			"Don't expire its snapshots or delete its files, because the other table uses them.\n\n" +
+			"To take any other table out of a shared directory:\n\n" +
 			"  1. Move the table to another directory.\n" +
 			"  2. Rewrite its data files and manifests, and expire older snapshots.\n" +
 			"  3. Release the old directory. This fails if any manifest is unreadable.\n" +
