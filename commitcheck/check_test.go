@@ -31,6 +31,23 @@ func replace(text, old, with string) string { return strings.Replace(text, old, 
 
 const create = `{"requirements":[{"type":"assert-create"}],"updates":[{"action":"assign-uuid","uuid":"AB"}]}`
 
+const (
+	assertCreate = `{"type":"assert-create"}`
+	assertMain   = `{"type":"assert-ref-snapshot-id","ref":"main","snapshot-id":20}`
+	assignUUID   = `{"action":"assign-uuid","uuid":"AB"}`
+	rollBackMain = `{"action":"set-snapshot-ref","ref-name":"main","type":"branch","snapshot-id":10}`
+)
+
+func addSnapshot(id, parent, sequence int64) string {
+	return `{"action":"add-snapshot","snapshot":` + snapshot(id, parent, sequence) + `}`
+}
+
+// commitOf returns the JSON of a commit. requirements is a comma-separated list.
+func commitOf(requirements string, updates ...string) string {
+	requirements = strings.TrimSuffix(requirements, ",")
+	return `{"requirements":[` + requirements + `],"updates":[` + strings.Join(updates, ",") + `]}`
+}
+
 func TestCheck(t *testing.T) {
 	var (
 		applied    = commitcheck.Result{State: commitcheck.Applied, KeepFiles: true}
@@ -68,6 +85,34 @@ func TestCheck(t *testing.T) {
 			table(0, snapshot(2, 1, 0), snapshot(10, 5, 0)), notYet,
 		},
 		"version 1, cycle": {appendCommit(20, 10, 0), table(0, snapshot(10, 5, 0), snapshot(5, 10, 0)), notYet},
+
+		"rolled back and expired":      {commit: second, metadata: table(2, first), want: mayBeUsed},
+		"no snapshot, table with rows": {commit: commitOf("", setProperty), metadata: table(1, first), want: unknown},
+		"created without a UUID": {
+			commit:   commitOf(assertCreate, addSnapshot(10, -1, 1)),
+			metadata: table(1, first),
+			want:     applied,
+		},
+		"no UUID, created by another": {
+			commit:   commitOf(assertCreate, addSnapshot(11, -1, 1)),
+			metadata: table(1, first),
+			want:     unknown,
+		},
+		"append that repeats the table's UUID": {
+			commit:   commitOf("", assignUUID, addSnapshot(20, 10, 2)),
+			metadata: table(1, first),
+			want:     notYet,
+		},
+		"append that assigns a new UUID": {
+			commit:   commitOf("", replace(assignUUID, "AB", "CD"), addSnapshot(20, 10, 2)),
+			metadata: table(1, first),
+			want:     notYet,
+		},
+		"first of two snapshots lost the race": {
+			commit:   commitOf("", addSnapshot(20, 10, 2), addSnapshot(30, 20, 3)),
+			metadata: table(4, snapshot(21, 10, 2), snapshot(41, 31, 4)),
+			want:     superseded,
+		},
 	} {
 		if got, err := commitcheck.Check([]byte(c.commit), []byte(c.metadata)); err != nil || got != c.want {
 			t.Errorf("%s: Check = %+v, %v, want %+v", name, got, err, c.want)
@@ -99,6 +144,7 @@ func TestInvalidInput(t *testing.T) {
 	for _, c := range [][3]string{
 		{`[`, table(0), "invalid commit"},
 		{`{"updates":[{"action":"add-snapshot"}]}`, table(0), "updates[0].snapshot"},
+		{`{"updates":[{"action":"add-snapshot","snapshot":{}}]}`, table(0), "updates[0].snapshot"},
 		{create, `{"metadata":` + table(0) + `}`, "format-version"},
 		{create, table(0, "null"), "snapshots[0]"},
 		{create, table(0, `{"snapshot-id":"1"}`), "snapshot-id"},
@@ -119,6 +165,10 @@ func TestIsSafeToRepeat(t *testing.T) {
 		replace(second, `:20}`, `:10}`):    false,
 		appendCommit(10, -1, 1):            false,
 		create:                             false,
+
+		appendCommit(10, 10, 2):                                    false, // main doesn't move
+		commitOf(assertMain, addSnapshot(0, 20, 3)):                false, // snapshot 0 is only staged
+		commitOf(assertMain, addSnapshot(30, 20, 3), rollBackMain): false, // main moves to an old snapshot
 	} {
 		if commit, err := commitcheck.Parse([]byte(body)); err != nil || commit.IsSafeToRepeat() != want {
 			t.Errorf("Parse(%s) returned error %v, want no error and IsSafeToRepeat = %v", body, err, want)

@@ -2,6 +2,7 @@ package commitcheck_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/onceberg/onceberg/commitcheck"
 )
@@ -74,5 +75,132 @@ func TestStaleTableDoesNotConfirmRejection(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+// confirms returns the result of ConfirmsRefusal. Empty metadata means that the table is missing.
+func confirms(t *testing.T, request *commitcheck.Request, attempts commitcheck.Attempts, metadata string) bool {
+	t.Helper()
+	isConfirmed, err := request.ConfirmsRefusal(attempts, func(commitcheck.Change) ([]byte, error) {
+		if metadata == "" {
+			return nil, nil
+		}
+		return []byte(metadata), nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return isConfirmed
+}
+
+// The commit appends snapshot 30 to snapshot 20, after another branch used sequence number 3.
+func TestConfirmsRefusalOfAppend(t *testing.T) {
+	t.Parallel()
+	request := parseRequest(t, replace(appendCommit(30, 20, 4), `"manifest`, `"timestamp-ms":100,"manifest`))
+	request.Start = time.UnixMilli(100)
+	stale := with(`"current-snapshot-id":20`, table(2, snapshot(20, 10, 2)))
+	replaced := with(`"current-snapshot-id":31`, table(4, snapshot(31, -1, 4)))
+	conflict := commitcheck.Attempts{IsConflict: true}
+	knownConflict := commitcheck.Attempts{IsConflict: true, AreKnown: true}
+	lost := commitcheck.Attempts{MayHaveApplied: true}
+	for name, c := range map[string]struct {
+		metadata string
+		attempts commitcheck.Attempts
+		want     bool
+	}{
+		"stale read after a conflict":         {metadata: stale, attempts: conflict},
+		"stale read after a keyed conflict":   {metadata: stale, attempts: knownConflict, want: true},
+		"stale read after another rejection":  {metadata: stale, want: true},
+		"expired parent after a conflict":     {metadata: replaced, attempts: conflict, want: true},
+		"expired parent after a lost attempt": {metadata: replaced, attempts: lost, want: true},
+		"the lost attempt was applied": {
+			metadata: with(`"current-snapshot-id":30`, table(4, snapshot(30, 20, 4))),
+			attempts: lost,
+		},
+		"the lost attempt can still succeed": {
+			metadata: with(`"current-snapshot-id":20`, table(3, snapshot(20, 10, 2))),
+			attempts: lost,
+		},
+		"another writer won before the snapshot was written": {
+			metadata: with(`"current-snapshot-id":31,"last-updated-ms":99`, table(4, snapshot(31, 20, 4))),
+			attempts: lost,
+			want:     true,
+		},
+		"the snapshot has another manifest list": {
+			metadata: table(4, replace(snapshot(30, 20, 4), "30.avro", "other.avro")),
+			attempts: knownConflict,
+		},
+	} {
+		if got := confirms(t, request, c.attempts, c.metadata); got != c.want {
+			t.Errorf("%s: ConfirmsRefusal = %t, want %t", name, got, c.want)
+		}
+	}
+}
+
+func TestConfirmsRefusalOfCreate(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		commit, metadata string
+		attempts         commitcheck.Attempts
+		want             bool
+	}{
+		"applied":              {commit: create, metadata: table(0)},
+		"applied without rows": {commit: commitOf(assertCreate, assignUUID, addSnapshot(10, -1, 1)), metadata: table(0)},
+		"a view has the name":  {commit: create, attempts: commitcheck.Attempts{IsConflict: true}, want: true},
+		"another table has the name after a keyed retry": {
+			commit:   replace(create, "AB", "CD"),
+			metadata: table(0),
+			attempts: commitcheck.Attempts{MayHaveApplied: true, AreKnown: true},
+			want:     true,
+		},
+	} {
+		if got := confirms(t, parseRequest(t, c.commit), c.attempts, c.metadata); got != c.want {
+			t.Errorf("%s: ConfirmsRefusal = %t, want %t", name, got, c.want)
+		}
+	}
+}
+
+// A lost attempt can still succeed unless the table has moved past one of its requirements.
+func TestConfirmsRefusalOfCommitWithoutSnapshot(t *testing.T) {
+	t.Parallel()
+	const assertNoPartitionID = `{"type":"assert-last-assigned-partition-id","last-assigned-partition-id":null}`
+	older := with(`"current-snapshot-id":10`, table(1, snapshot(10, -1, 1)))
+	newer := with(`"current-snapshot-id":30,"last-partition-id":999`, table(3, snapshot(30, 20, 3)))
+	for name, c := range map[string]struct {
+		requirement, metadata string
+		want                  bool
+	}{
+		"main has advanced":               {requirement: assertMain, metadata: newer, want: true},
+		"the table is missing":            {requirement: assertMain},
+		"a stale read lacks the snapshot": {requirement: assertMain, metadata: older},
+		"a stale read lacks the branch":   {requirement: replace(assertMain, "main", "dev"), metadata: newer},
+		"the requirement has no value":    {requirement: assertNoPartitionID, metadata: newer},
+	} {
+		request := parseRequest(t, commitOf(c.requirement, setProperty))
+		request.Start = time.UnixMilli(100)
+		if got := confirms(t, request, commitcheck.Attempts{MayHaveApplied: true}, c.metadata); got != c.want {
+			t.Errorf("%s: ConfirmsRefusal after a lost attempt = %t, want %t", name, got, c.want)
+		}
+		if !confirms(t, request, commitcheck.Attempts{}, c.metadata) {
+			t.Errorf("%s: ConfirmsRefusal of a first attempt = false, want true", name)
+		}
+	}
+}
+
+// A client has no start time, so it can't tell whether its own lost attempt moved the branch.
+func TestAppliedRollbackDoesNotConfirmRejection(t *testing.T) {
+	t.Parallel()
+	request := parseRequest(t, commitOf(assertMain, rollBackMain))
+	metadata := with(`"current-snapshot-id":10`, table(2, snapshot(10, -1, 1), snapshot(20, 10, 2)))
+	if confirms(t, request, commitcheck.Attempts{MayHaveApplied: true}, metadata) {
+		t.Error("ConfirmsRefusal = true, want false")
+	}
+}
+
+func TestZeroFindingDoesNotConfirmRejection(t *testing.T) {
+	t.Parallel()
+	var found commitcheck.Finding
+	if found.ConfirmsRefusal(commitcheck.Attempts{}) {
+		t.Error("ConfirmsRefusal = true, want false")
 	}
 }

@@ -19,6 +19,15 @@ func parse(t *testing.T, updates string) *commitcheck.Commit {
 	return commit
 }
 
+func parseRequest(t *testing.T, commit string) *commitcheck.Request {
+	t.Helper()
+	request, err := commitcheck.ParseUpdateTable([]byte(commit))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return request
+}
+
 const setProperty = `{"action":"set-properties","updates":{"a":"1"}}`
 
 func TestIsInEffect(t *testing.T) {
@@ -48,6 +57,17 @@ func TestIsInEffect(t *testing.T) {
 		{`{"action":"set-location","location":"s3://t/"}`, `{"action":"set-location","location":"s3://u"}`},
 		{`{"action":"upgrade-format-version","format-version":2}`, `{"action":"upgrade-format-version","format-version":3}`},
 		{`{"action":"assign-uuid","uuid":"AB"}`, `{"action":"of-a-newer-spec"}`},
+		{inEffect: addSnapshot(20, 10, 2), notInEffect: replace(addSnapshot(20, 10, 2), "20.avro", "other.avro")},
+		{inEffect: replace(addSchema, "-1", "1"), notInEffect: replace(addSchema, "-1", "0")},
+		{inEffect: setStats, notInEffect: replace(setStats, "20", "30")},
+		{
+			inEffect:    `{"action":"add-schema","schema":{"fields":[]}}`,
+			notInEffect: `{"action":"add-schema","schema":{` + replace(fields, "text", "other") + `}}`,
+		},
+		{
+			inEffect:    `{"action":"set-properties","updates":{"format-version":"2"}}`, // catalogs don't store it
+			notInEffect: `{"action":"set-properties","updates":{"b":""}}`,
+		},
 	} {
 		for updates, want := range map[string]bool{c.inEffect: true, c.notInEffect: false} {
 			if got, err := parse(t, updates).IsInEffect([]byte(metadata)); err != nil || got != want {
@@ -73,6 +93,39 @@ func TestCheckSince(t *testing.T) {
 	}
 }
 
+// Only the table's current version is newer than start, and it has the property.
+func TestTimestampsDoNotDecideEveryCommit(t *testing.T) {
+	start := time.UnixMilli(100)
+	metadata := []byte(with(`"last-updated-ms":101,"metadata-log":[{"timestamp-ms":99}],"properties":{"a":"1"}`,
+		table(1, snapshot(10, -1, 1))))
+	for name, c := range map[string]struct {
+		commit string
+		start  time.Time
+		want   commitcheck.Result
+	}{
+		"no start time":     {commit: commitOf("", setProperty)},
+		"another table":     {commit: commitOf(replace(assertUUID, "AB", "CD"), setProperty), start: start},
+		"an unknown update": {commit: commitOf("", `{"action":"of-a-newer-spec"}`), start: start},
+		"no updates":        {commit: commitOf(assertUUID), start: start},
+		"one of two snapshots is present": {
+			commit: commitOf("", addSnapshot(10, -1, 1), addSnapshot(20, 10, 2)),
+			start:  start,
+			want:   commitcheck.Result{KeepFiles: true, Partial: true},
+		},
+	} {
+		request := parseRequest(t, c.commit)
+		if got, err := request.Changes[0].Commit.CheckSince(metadata, c.start); err != nil || got != c.want {
+			t.Errorf("%s: CheckSince = %+v, %v, want %+v", name, got, err, c.want)
+		}
+
+		request.Start = c.start
+		got, err := request.Resolve(func(commitcheck.Change) ([]byte, error) { return metadata, nil })
+		if err != nil || got.Result != c.want {
+			t.Errorf("%s: Resolve = %+v, %v, want %+v", name, got.Result, err, c.want)
+		}
+	}
+}
+
 func TestResolveTransaction(t *testing.T) {
 	change := func(name, commit string) string {
 		return with(`"identifier":{"namespace":["n"],"name":"`+name+`"}`, commit)
@@ -86,6 +139,8 @@ func TestResolveTransaction(t *testing.T) {
 	before := table(1, snapshot(10, -1, 1))
 	after := with(`"current-snapshot-id":20,"properties":{"a":"1"}`, table(2, snapshot(20, 10, 2)))
 	applied, partial := commitcheck.Result{State: commitcheck.Applied, KeepFiles: true}, commitcheck.Result{KeepFiles: true, Partial: true}
+	rolledBack := with(`"current-snapshot-id":10`, table(2, snapshot(10, -1, 1), snapshot(20, 10, 2)))
+	lostRace := table(2, snapshot(21, 10, 2))
 	for tables, want := range map[[3]string]commitcheck.Resolution{
 		{after, after, after}:     {Result: applied, InEffect: true},
 		{after, after, before}:    {Result: applied},
@@ -94,6 +149,10 @@ func TestResolveTransaction(t *testing.T) {
 		{"missing", after, after}: {Result: partial},
 		{after, "error", after}:   {Result: partial},
 		{before, before, after}:   {Result: commitcheck.Result{State: commitcheck.NotApplied}},
+
+		{after, before, after}:     {Result: partial},
+		{rolledBack, after, after}: {Result: applied},
+		{lostRace, before, before}: {Result: commitcheck.Result{State: commitcheck.NotApplied, Superseded: true}},
 	} {
 		got, err := request.Resolve(func(c commitcheck.Change) ([]byte, error) {
 			switch metadata := tables[c.Name[0]-'a']; metadata {
@@ -124,6 +183,11 @@ func TestMayRunAgain(t *testing.T) {
 		{"updateTable", schemaIs + setProperty + `]}`}:                  false,
 		// The first table does not change, so its requirement holds again.
 		{"commitTransaction", `{"table-changes":[` + schemaIs + `]},{"identifier":{"name":"b"},"updates":[` + setProperty + `]}]}`}: false,
+
+		{"registerTable", `{"overwrite":"true"}`}:                          false, // a lenient server overwrites
+		{"updateTable", commitOf(assertCreate, setProperty)}:               true,
+		{"updateTable", commitOf(assertUUID, rollBackMain)}:                false,
+		{"updateTable", commitOf(assertMain+","+assertUUID, rollBackMain)}: true,
 	} {
 		if got := commitcheck.MayRunAgain(request[0], []byte(request[1])); got != want {
 			t.Errorf("MayRunAgain(%s) = %v, want %v", request, got, want)
