@@ -44,6 +44,43 @@ func TestPurgeFollowsChangedExpiries(t *testing.T) {
 	}
 }
 
+func TestPurgeKeepsNewRecordOfExpiredKey(t *testing.T) {
+	t.Parallel()
+	clock := newClock()
+	s := open(t, memory.Options{Clock: clock.Now})
+	claim := claimOn("key")
+	execute(t, s, claim, 2)
+	clock.Advance(claim.Retain)
+	claim.Token = store.NewToken()
+	execute(t, s, claim, 2)
+
+	if _, err := s.PurgeExpired(t.Context(), 10); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := s.Load(t.Context(), claim.Key); err != nil {
+		t.Errorf("Load() error = %v, want the new record", err)
+	}
+}
+
+func TestRepeatedReserveRestartsExpiredLease(t *testing.T) {
+	t.Parallel()
+	clock := newClock()
+	s := open(t, memory.Options{Clock: clock.Now})
+	claim := claimOn("key")
+	if _, err := s.Reserve(t.Context(), claim); err != nil {
+		t.Fatal(err)
+	}
+	clock.Advance(claim.Lease)
+	if got, err := s.Reserve(t.Context(), claim); err != nil || !got.Acquired {
+		t.Fatalf("repeated Reserve() = %+v, %v; want the key acquired", got, err)
+	}
+
+	claim.Token = store.NewToken()
+	if got, err := s.Reserve(t.Context(), claim); err != nil || got.Acquired {
+		t.Errorf("Reserve() with another token = %+v, %v; want the existing record", got, err)
+	}
+}
+
 // BenchmarkPurge shows that the cost of purging a record hardly depends on the size of the store.
 func BenchmarkPurge(b *testing.B) {
 	for _, records := range []int{4000, 40000} {
