@@ -1,6 +1,8 @@
 package recovery_test
 
 import (
+	"fmt"
+	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
@@ -10,6 +12,19 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/recovery"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
+
+const (
+	ownerCommit = `{"requirements":[{"type":"assert-table-uuid","uuid":"a"}],
+		"updates":[{"action":"set-properties","updates":{"owner":"alice"}}]}`
+	stagedTableCommit = `{"requirements":[{"type":"assert-create"}],"updates":[{"action":"assign-uuid","uuid":"a"}]}`
+	secondTable       = "/namespaces/n/tables/u"
+)
+
+// transactionWith returns a transaction that applies commit to n.t, and change to another table.
+func transactionWith(namespace, name, change string) string {
+	return fmt.Sprintf(`{"table-changes":[{"identifier":{"namespace":["n"],"name":"t"},%s,
+		{"identifier":{"namespace":[%q],"name":%q},%s]}`, commit[1:], namespace, name, change[1:])
+}
 
 func TestFailedCommitIsLookedUpInTable(t *testing.T) {
 	for name, test := range map[string]struct {
@@ -31,6 +46,98 @@ func TestFailedCommitIsLookedUpInTable(t *testing.T) {
 			if got.Action == verdict.Succeed {
 				wantSuccess(t, got.Success, c.tables[table])
 			}
+		})
+	}
+}
+
+func TestResentTransactionIsLookedUpInEveryTable(t *testing.T) {
+	transaction := transactionWith("n", "u", commit)
+	withCatalog(t, "both tables contain it", func(t *testing.T, c *catalog) {
+		c.tables = map[string]string{table: tableAt("a", 2), secondTable: tableAt("a", 2)}
+		got := c.receive("commitTransaction", transaction).CheckCommit(recovery.Attempt{Status: 409}, false)
+		if got.Success == nil || got.Success.Status != 204 {
+			t.Errorf("success = %+v, want a 204", got.Success)
+		}
+	})
+	withCatalog(t, "the handler rejects it but one table contains it", func(t *testing.T, c *catalog) {
+		c.tables[secondTable] = tableAt("a", 2)
+		rejection := recovery.Attempt{Status: 400, IsMarkedNotApplied: true}
+		got := c.receive("commitTransaction", transaction).CheckCommit(rejection, false)
+		equal(t, "action", got.Action, verdict.StateUnknown)
+	})
+	for _, status := range []int{401, 500} {
+		name := fmt.Sprintf("one load returns %d and the other table was renamed", status)
+		withCatalog(t, name, func(t *testing.T, c *catalog) {
+			routes := http.NewServeMux()
+			routes.Handle("/v1/p"+table, &catalog{t: t, status: status})
+			routes.Handle("/", c)
+			r := c.receiveKeyless(duckDB, "commitTransaction", transaction)
+			r.Position.Entry.Server = routes
+			equal(t, "action", r.CheckCommit(recovery.Attempt{Status: 404}, false).Action, verdict.TryLater)
+		})
+	}
+}
+
+func TestStagedTableDoesNotProveCreation(t *testing.T) {
+	withCatalog(t, "the load has no metadata location", func(t *testing.T, c *catalog) {
+		c.tables[table] = strings.Replace(tableAt("a", 1), `"a-1.json"`, "null", 1)
+		got := c.receive("updateTable", stagedTableCommit).CheckCommit(recovery.Attempt{Status: 500}, true)
+		equal(t, "action", got.Action, verdict.Keep)
+	})
+}
+
+func TestConflictIsWithheldOnlyIfTokenMayHaveExpired(t *testing.T) {
+	for name, test := range map[string]struct {
+		authorization string
+		loadStatus    int
+		want          verdict.Action
+	}{
+		"an expired token":       {authorization: "Bearer alice", loadStatus: 401, want: verdict.TryLater},
+		"a write-only caller":    {authorization: "Bearer alice", loadStatus: 403, want: verdict.Keep},
+		"a server without loads": {authorization: "Bearer alice", loadStatus: 405, want: verdict.Keep},
+		"a signed request":       {authorization: "AWS4-HMAC-SHA256 alice", loadStatus: 401, want: verdict.Keep},
+	} {
+		withCatalog(t, name, func(t *testing.T, c *catalog) {
+			c.status = test.loadStatus
+			r := c.receiveKeyless(duckDB, "updateTable", commit)
+			r.HTTP.Header.Set("Authorization", test.authorization)
+			equal(t, "action", r.CheckCommit(recovery.Attempt{Status: 409}, false).Action, test.want)
+		})
+	}
+}
+
+func TestRejectedCallersCommitIsNotLookedUp(t *testing.T) {
+	for name, hasKey := range map[string]bool{"with a new key": true, "without a key": false} {
+		withCatalog(t, name, func(t *testing.T, c *catalog) {
+			r := c.receive("updateTable", commit)
+			r.HasKey = hasKey
+			r.Position.Entry.Server = forbidLoads(t)
+			got := r.CheckCommit(recovery.Attempt{Status: 403, IsRefusalOfCaller: true}, hasKey)
+			equal(t, "action", got.Action, verdict.Keep)
+		})
+	}
+}
+
+func forbidLoads(t *testing.T) http.Handler {
+	return http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		t.Errorf("got a subrequest for %s, want none", r.URL)
+	})
+}
+
+func TestConfirmConflictSkipsLoad(t *testing.T) {
+	for name, prepare := range map[string]func(*recovery.Recovery){
+		"an operation without a rule": func(r *recovery.Recovery) { r.Rule = nil },
+		"an invalid body":             func(r *recovery.Recovery) { r.Body = []byte("{") },
+		"the load would use up quota": func(r *recovery.Recovery) { r.Position.IsInnerDirect = false },
+	} {
+		withCatalog(t, name, func(t *testing.T, c *catalog) {
+			r := c.receive("updateTable", commit)
+			r.Position.Entry.Server = forbidLoads(t)
+			r.Position.Inner = r.Position.Entry
+			r.Position.IsInnerDirect = true
+			prepare(r)
+			r.Subrequests.Position = r.Position
+			r.ConfirmConflict()
 		})
 	}
 }
@@ -102,4 +209,15 @@ func TestArrivalsCountEachCommitOnce(t *testing.T) {
 	equal(t, "duplicate during a retry", arrivals.HasDuplicate(inner, "key"), true)
 	leave()
 	equal(t, "duplicate after the retry", arrivals.HasDuplicate(inner, "key"), false)
+}
+
+func TestArrivalsDistinguishKeys(t *testing.T) {
+	var arrivals recovery.Arrivals
+	keyless, _ := arrivals.Arrive(t.Context(), "")
+	_, isCounted := arrivals.TimeOf(keyless, "")
+	equal(t, "a keyless commit is counted", isCounted, false)
+
+	outer, _ := arrivals.Arrive(t.Context(), "key")
+	arrivals.Arrive(outer, "rewritten")
+	equal(t, "duplicate of a key that middleware rewrote", arrivals.HasDuplicate(t.Context(), "rewritten"), true)
 }

@@ -146,12 +146,69 @@ func TestAfterCommit(t *testing.T) {
 			},
 		},
 		{
+			promise:  "a client that renews its token learns that the token has expired",
+			isBroken: func(s situation, v Verdict) bool { return needsNewToken(s) && v.Action != Keep },
+		},
+		{
+			promise: "a transaction that a conflict may have left half applied has an unknown outcome",
+			isBroken: func(s situation, v Verdict) bool {
+				isUnchecked := s.found.Read == ReadFailed || s.found.Presence == Hidden
+				mayBeHalfApplied := s.Status == 409 && s.found.TableByTable && !s.found.OtherSucceeded
+				return isUnchecked && mayBeHalfApplied && v.Action != StateUnknown
+			},
+		},
+		{
+			promise: "a transaction that expired snapshots may hide is not rejected, even under a new key",
+			isBroken: func(s situation, v Verdict) bool {
+				isHidden := s.found.Presence == Hidden && !s.MarkedNotApplied && !s.found.LogsRuleOut
+				return s.HasKey && s.found.IsTransaction && isHidden && isRefused(s, v)
+			},
+		},
+		{
 			promise: "the guard knows what to do with the action",
 			isBroken: func(_ situation, v Verdict) bool {
 				return !isOneOf(v.Action, Keep, Succeed, SucceedWithoutData, TryLater, StateUnknown)
 			},
 		},
 	})
+}
+
+func TestUncontradictedResponseIsKept(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		facts CommitFacts
+		found Search
+	}{
+		"an empty 200 from a server without loads": {found: Search{Read: ReadUnsupported}},
+		"an invalid first attempt while loads fail": {
+			facts: CommitFacts{Status: 400, HasKey: true, IsFirst: true},
+			found: Search{Read: ReadFailed},
+		},
+		"a first attempt that conflicts after snapshots expired": {
+			facts: CommitFacts{Status: 409, HasKey: true, IsFirst: true},
+			found: Search{Presence: Hidden, Read: ReadFound},
+		},
+		"an invalid first transaction while loads fail": {
+			facts: CommitFacts{Status: 400, HasKey: true, IsFirst: true},
+			found: Search{Read: ReadFailed, IsTransaction: true},
+		},
+		"a throttled commit with no other run": {
+			facts: CommitFacts{Status: 429},
+			found: Search{Presence: Absent, Read: ReadFound},
+		},
+		"a forbidden commit whose load is rejected too": {
+			facts: CommitFacts{Status: 403},
+			found: Search{Read: ReadDenied, MayHaveExpired: true},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test.facts.Search = once(t, test.found)
+			if got := AfterCommit(test.facts); got.Action != Keep {
+				t.Errorf("AfterCommit = %+v, want Keep", got)
+			}
+		})
+	}
 }
 
 func TestSuccessfulCommitSkipsSearch(t *testing.T) {
