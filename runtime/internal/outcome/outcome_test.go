@@ -92,3 +92,17 @@ func TestNoteStoredFormat(t *testing.T) {
 		}
 	}
 }
+
+func TestOmittedBodyIsDataOnlyForSuccess(t *testing.T) {
+	for status, want := range map[int]bool{200: true, 409: false} {
+		if got := outcome.HasData(&store.Outcome{Status: status, Kind: store.KindOmitted}); got != want {
+			t.Errorf("HasData = %t for status %d, want %t", got, status, want)
+		}
+	}
+}
+
+func TestNoContentIsNotInvalidJSON(t *testing.T) {
+	if _, err := outcome.Body(&store.Outcome{Status: 204, Header: jsonHeader(), Kind: store.KindBody}); err != nil {
+		t.Errorf("Body returned %v, want no error", err)
+	}
+}

@@ -22,6 +22,11 @@ func TestRemoveSecrets(t *testing.T) {
 		{"/*/s", false, `[{"s":1},{"s":2}]`, `[{},{}]`},
 		{"/**/s", false, `{"a":[{"s":1}],"s":2}`, `{"a":[{}]}`},
 		{"/c", true, `{"c":{"region":"r","token":"x"}}`, `{"c":{"region":"r"}}`},
+		{pointer: "/c", body: `{"c":{"region":"r"}}`, want: `{}`},
+		{pointer: "/**/s", body: `{"a":1,"s":2}`, want: `{"a":1}`},
+		{pointer: "/**", body: `{"**":1,"a":2}`, want: `{"a":2}`},
+		{pointer: "/1", body: `[1]`, want: `[1]`},
+		{pointer: "/a/-1", body: `{"a":[1]}`, want: `{"a":[1]}`},
 		{"/s", false, `s=1`, ""},
 		{"/s", false, `{} {"s":1}`, ""},
 		{"/s", false, `[{"s":1}]`, ""},
@@ -50,6 +55,23 @@ func TestPolicySelectsSecretFields(t *testing.T) {
 		}
 		if got := strings.Join(pointers, " "); got != want {
 			t.Errorf("SecretsIn with policy %+v = %s, want %s", policy, got, want)
+		}
+	}
+}
+
+func TestOrdinaryDataIsNotSecret(t *testing.T) {
+	policy := outcome.Policy{IsIceberg: true}
+	for name, body := range map[string]string{
+		"a branch named like a secret":    `{"refs":{"session":{"snapshot-id":1}}}`,
+		"a number named like a setting":   `{"s3.session-count":1}`,
+		"a number in a settings map":      `{"config":{"workers":4}}`,
+		"a nested string named config":    `{"summary":{"config":"nightly"}}`,
+		"an empty list of credentials":    `{"storage-credentials":[]}`,
+		"a flag named like credentials":   `{"vends-credentials":true}`,
+		"plain text without a signed URL": `done`,
+	} {
+		if secrets := policy.SecretsIn([]byte(body)); outcome.HasSecret([]byte(body), secrets) {
+			t.Errorf("%s: HasSecret(%s, %v) = true, want false", name, body, secrets)
 		}
 	}
 }
