@@ -235,3 +235,28 @@ func TestDuplicatesOnAnotherNode(t *testing.T) {
 		server2.wantRuns(0)
 	})
 }
+
+func TestMaxWaitersLimitsWaitsForAnotherNode(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const latency = time.Millisecond
+		slow := &faultyStore{Store: newMemory(t), reserve: func(int64) (error, bool) {
+			sleep(latency)
+			return nil, false
+		}}
+		server := newServerWithStore(t, slow, nil, func(cfg *runtime.Config) { cfg.MaxWaiters = 1 })
+		first := request{key: newKey()}
+		second := request{key: newKey()}
+		runAndCrash(t, slow, first)
+		runAndCrash(t, slow, second)
+		waiting := server.sendAsync(first)
+		sleep(latency)
+
+		start := time.Now()
+		server.send(second).wantError(409, runtime.TypeInProgress)
+		if got := time.Since(start); got != latency {
+			t.Errorf("retry took %s with the queue full, want %s for one store call", got, latency)
+		}
+		<-waiting
+	})
+}

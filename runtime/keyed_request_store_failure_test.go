@@ -246,3 +246,58 @@ func TestClose(t *testing.T) {
 		}
 	})
 }
+
+// The store fails while a retry is waiting for an attempt on another node.
+func TestBypassDoesNotOverlapKnownAttempt(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := newServer(t, respondWith(200, "{}"), func(cfg *runtime.Config) {
+			cfg.OnStoreError = runtime.StoreErrorBypass
+		})
+		r := request{key: newKey()}
+		runAndCrash(t, server.store, r)
+		time.AfterFunc(time.Second, func() { _ = server.store.Close() })
+		server.send(r).wantError(503, "ServiceUnavailableException")
+		server.wantRuns(0)
+	})
+}
+
+// A disconnect cancels the lookup of an old key's record, but the store isn't down.
+func TestDisconnectDoesNotBypassStore(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := newServer(t, respondWith(200, "{}"), func(cfg *runtime.Config) {
+			cfg.OnStoreError = runtime.StoreErrorBypass
+			cfg.StaleKey = runtime.StaleKeyReject
+		})
+		ctx, disconnect := context.WithCancel(t.Context())
+		r := request{key: newKey(), ctx: ctx}
+		server.send(r).want(200, "{}")
+
+		sleep(time.Hour)
+		disconnect()
+		server.send(r).wantError(503, "ServiceUnavailableException")
+		server.wantRuns(1)
+	})
+}
+
+// resultlessStore is a broken custom store that returns neither a result nor an error.
+type resultlessStore struct{ store.Store }
+
+func (resultlessStore) Reserve(context.Context, store.Claim) (store.Reservation, error) {
+	return store.Reservation{}, nil
+}
+
+func (resultlessStore) Transact(context.Context, store.Claim, store.Mutation) (*store.Record, error) {
+	return nil, nil
+}
+
+func TestStoreWithoutResultIsUnavailable(t *testing.T) {
+	t.Parallel()
+	for _, mode := range modes {
+		synctest.Test(t, func(t *testing.T) {
+			server := newServerWithStore(t, resultlessStore{newMemory(t)}, respondWith(200, "{}"), withMode(mode))
+			server.send(request{key: newKey()}).wantError(503, "ServiceUnavailableException")
+		})
+	}
+}

@@ -1,6 +1,7 @@
 package runtime_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -254,5 +255,115 @@ func TestBothModesOnOneStore(t *testing.T) {
 		release()
 		(<-first).want(200, "{}")
 		transactional.send(r).wantReplay(200, "{}")
+	})
+}
+
+// overruledStore runs a mutation, discards its writes, and returns the result of end.
+type overruledStore struct {
+	store.Store
+	end func() (*store.Record, error)
+}
+
+func (s overruledStore) Transact(ctx context.Context, _ store.Claim, mutation store.Mutation) (*store.Record, error) {
+	_, _, _ = mutation(ctx)
+	return s.end()
+}
+
+// The client must not get the handler's 403 if this attempt or another may have been applied.
+func TestTransactionErrorOverridesRejection(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		err    error
+		status int
+		typ    string
+		event  runtime.Event
+	}{
+		"another attempt took over the key": {
+			err: store.ErrLeaseLost, status: 503, typ: "ServiceUnavailableException", event: runtime.EventLeaseLost,
+		},
+		"a corrupt record hides the outcome": {
+			err:    errors.Join(store.ErrUnknownOutcome, store.ErrCorrupt),
+			status: 500, typ: runtime.TypeStateUnknown, event: runtime.EventStoreError,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := overruledStore{Store: newMemory(t), end: func() (*store.Record, error) { return nil, test.err }}
+				server := newServerWithStore(t, s, failWithStatus(403), withMode(runtime.ModeTransactional))
+				server.send(request{key: newKey()}).wantError(test.status, test.typ)
+				if got := server.events.count(test.event); got != 1 {
+					t.Errorf("got %d %s events, want 1", got, test.event)
+				}
+			})
+		})
+	}
+}
+
+// A two-phase node reserves the key during the transaction, so the store rolls back and then reads
+// that reservation.
+func TestTransactionYieldsToTwoPhaseReservation(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		handler   runtime.Handler
+		readDelay time.Duration
+	}{
+		"a conflict while the lease is active":    {handler: failWithStatus(409)},
+		"a success just before the lease expires": {handler: respondWith(200, "{}"), readDelay: 30 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				records := newMemory(t)
+				commit := request{path: tablePath, key: newKey()}
+				s := overruledStore{Store: records, end: func() (*store.Record, error) {
+					runAndCrash(t, records, commit)
+					sleep(test.readDelay)
+					return records.Load(t.Context(), commit.key)
+				}}
+				server := newServerWithStore(t, s, test.handler, withMode(runtime.ModeTransactional))
+				server.send(commit).wantError(503, runtime.TypeInProgress)
+			})
+		})
+	}
+}
+
+// Two retries find the same lost attempt, and one finishes while the other is in RefuseRerun.
+func TestOnlyOneTransactionTakesOverLostAttempt(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := newTransactionalStore(t)
+		commit := request{path: tablePath, key: newKey()}
+		runAndCrash(t, s, commit)
+		sleep(30 * time.Second)
+		s.deadlocks = 1
+		fast := newServerWithStore(t, s, respondWith(200, "{}"), withMode(runtime.ModeTransactional))
+		slow := newServerWithStore(t, s, respondWith(200, "{}"), func(cfg *runtime.Config) {
+			cfg.Mode = runtime.ModeTransactional
+			cfg.RefuseRerun = func(context.Context, *runtime.Request) bool {
+				fast.send(commit).want(200, "{}")
+				return false
+			}
+		})
+		slow.send(commit).wantReplay(200, "{}")
+		slow.wantRuns(0)
+
+		// Neither the rerun after the deadlock nor a first request is a takeover.
+		fast.send(request{key: newKey()}).want(200, "{}")
+		if got := strings.Count(fast.log.String(), "key taken over from a lost attempt"); got != 1 {
+			t.Errorf("log reports %d takeovers, want 1", got)
+		}
+	})
+}
+
+// A subrequest ahead of the drop would use up the token.
+func TestTransactionalDropWithSingleUseToken(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := newServerWithStore(t, newTransactionalStore(t), nil, withMode(runtime.ModeTransactional))
+		status := http.StatusNoContent
+		server.http = runtime.Protect(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.WriteHeader(status)
+			status = http.StatusUnauthorized
+		}), server.guard)
+		server.send(request{method: http.MethodDelete, path: tablePath, key: newKey()}).want(204, "")
 	})
 }
