@@ -93,6 +93,7 @@ func TestReconcile(t *testing.T) {
 		"not applied, success":       {[]hookResult{notApplied}, success, 200, "{}", 1, true},
 		"not applied, conflict":      {[]hookResult{notApplied, notApplied}, conflict, 409, "X", 1, true},
 		"not applied, 503":           {[]hookResult{notApplied}, failWithStatus(503), 503, "X", 1, false},
+		"not applied, 403":           {results: []hookResult{notApplied}, handler: failWithStatus(403), status: 403, body: "X", runs: 1},
 		"applied in the meantime":    {[]hookResult{notApplied, applied}, conflict, 200, "hook", 1, true},
 		"unknown, success":           {[]hookResult{unknown}, success, 200, "{}", 1, true},
 		"unknown, conflict":          {[]hookResult{unknown, unknown}, conflict, 500, runtime.TypeStateUnknown, 1, false},
@@ -139,6 +140,30 @@ func TestReconcile(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestReconcileForAuthorizedCallerWithoutReadPermission(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var body any
+		server := newServer(t, nil, func(cfg *runtime.Config) {
+			cfg.Authorize = func(context.Context, *runtime.Request) error { return nil }
+			cfg.Reconcile = func(context.Context, *runtime.Request) (runtime.ReconcileResult, any, error) {
+				return runtime.ReconcileApplied, body, nil
+			}
+		})
+		mux := http.NewServeMux()
+		mux.Handle("/", &smallCatalog{status: 500, readStatus: 403})
+		op := *createTable
+		op.Status = http.StatusOK
+		server.http = runtime.Middleware(server.guard, []*runtime.Operation{&op})(mux)
+		create := request{key: newKey(), ctx: runtime.WithPrincipal(t.Context(), "alice")}
+		server.send(create).want(500, "{}")
+
+		server.send(create).wantError(500, runtime.TypeStateUnknown) // createTable needs a body
+		body = map[string]string{"from": "hook"}
+		server.send(create).want(200, `{"from":"hook"}`+"\n")
+	})
 }
 
 // The lease of server1 expires while its handler runs, and server2 takes over the key. server1

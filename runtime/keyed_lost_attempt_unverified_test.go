@@ -71,3 +71,42 @@ func TestOldKeyOnVolatileStoreMakesProgress(t *testing.T) {
 		server.send(create).want(200, "{}")
 	})
 }
+
+func TestCreateAsSelectIsNotRepeatedAfterRename(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := newServer(t, nil)
+		catalog := &smallCatalog{status: 500, readStatus: 500}
+		server.http = runtime.Protect(catalog, server.guard)
+		body := `{"requirements":[{"type":"assert-create"}],"updates":[{"action":"assign-uuid","uuid":"u"}]}`
+		create := request{path: tablePath, key: newKey(), body: body}
+		server.send(create).want(500, "{}")
+
+		catalog.status = 200
+		catalog.readStatus = 404 // the table was created, and then renamed
+		server.send(create).wantError(500, runtime.TypeStateUnknown)
+	})
+}
+
+// The handler reports a success, but the table still exists because middleware rolled back.
+func TestDropRolledBackBehindTimeoutIsNotStored(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := newServer(t, nil)
+		mux := http.NewServeMux()
+		mux.Handle("GET /", &smallCatalog{readStatus: 200, table: tableWith(7)})
+		mux.HandleFunc("DELETE /", func(w http.ResponseWriter, _ *http.Request) {
+			sleep(2 * time.Second)
+			w.WriteHeader(http.StatusNoContent)
+		})
+		guarded := runtime.Middleware(server.guard, runtime.IcebergOperations())(mux)
+		server.http = runtime.Protect(http.TimeoutHandler(guarded, time.Second, "timeout"), server.guard)
+		drop := request{method: http.MethodDelete, path: tablePath, key: newKey()}
+		server.send(drop).want(503, "timeout")
+
+		sleep(time.Minute)
+		if server.isRecorded(drop.key) {
+			t.Error("the drop was stored as a success, want no stored outcome")
+		}
+	})
+}

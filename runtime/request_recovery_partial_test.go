@@ -66,3 +66,15 @@ func TestDerivedRuleReplaysWithoutItsLoad(t *testing.T) {
 		})
 	}
 }
+
+func TestRouteNotFoundCountsAsUnimplementedLoad(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := newIndexServer(t, respondWith(200, indexBody), func(w http.ResponseWriter, r *http.Request) {
+			runtime.WriteError(w, r, runtime.RouteNotFound(r))
+		})
+		r := request{path: indexesPath, key: newKey(), ctx: runtime.WithPrincipal(t.Context(), "alice")}
+		server.send(r).want(200, indexBody)
+		server.send(r).wantReplay(200, indexBody)
+	})
+}

@@ -75,7 +75,11 @@ func (*catalog) PathsOfGET() []string { return nil }
 
 // receive returns the Recovery for a request from Alice on the table.
 func (c *catalog) receive(operationID, body string) *recovery.Recovery {
-	op := iceberg.ByID(operationID)
+	return c.receiveOperation(iceberg.ByID(operationID), body)
+}
+
+// receiveOperation is like receive, but also accepts operations outside the Iceberg spec.
+func (c *catalog) receiveOperation(op iceberg.Operation, body string) *recovery.Recovery {
 	r := httptest.NewRequest(op.Method, "/v1/p"+iceberg.Fill(op.Path, []string{"n", "t"}), nil)
 	r.Header.Set("Authorization", "Bearer alice")
 	position := entry.Position{Entry: &entry.Point{Server: c, Request: r}, CanSend: true}

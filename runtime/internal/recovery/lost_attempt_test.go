@@ -1,6 +1,7 @@
 package recovery_test
 
 import (
+	"net/http"
 	"testing"
 	"time"
 
@@ -99,5 +100,35 @@ func TestRerunIsSafeOnlyWithRule(t *testing.T) {
 		equal(t, "with a rule", r.LossFacts(h, false).SafeToRepeat, true)
 		r.Rule = nil
 		equal(t, "without a rule", r.LossFacts(h, false).SafeToRepeat, false)
+	})
+}
+
+// A load that precedes authentication can consume the token or quota that the request needs.
+func TestPreImageIsLoadedOnlyIfNeeded(t *testing.T) {
+	for name, test := range map[string]struct {
+		operation, body string
+		wantLoads       int
+	}{
+		"a commit":   {operation: "updateTable", body: propertyCommit},
+		"a creation": {operation: "createTable", body: `{"name":"t"}`},
+		"a drop":     {operation: "dropTable", wantLoads: 1},
+	} {
+		withCatalog(t, name, func(t *testing.T, c *catalog) {
+			loads := 0
+			r := c.receive(test.operation, test.body)
+			r.Position.Entry.Server = http.HandlerFunc(func(http.ResponseWriter, *http.Request) { loads++ })
+			r.Subrequests.Caller.NoteThrottled() // irrelevant after authentication
+			r.TakePreImage(&recovery.History{Key: "key"}, false)
+			equal(t, "loads", loads, test.wantLoads)
+		})
+	}
+}
+
+func TestOnlyUnboundCommitMayReachOtherTable(t *testing.T) {
+	withCatalog(t, "the caller may not load the table", func(t *testing.T, c *catalog) {
+		h := &recovery.History{WasLost: true}
+		denied := verdict.Evidence{Read: verdict.ReadDenied}
+		equal(t, "with a UUID", c.receive("updateTable", commit).Complete(h, denied).MayBeOtherTable, false)
+		equal(t, "without a UUID", c.receive("updateTable", unboundAppend).Complete(h, denied).MayBeOtherTable, true)
 	})
 }
