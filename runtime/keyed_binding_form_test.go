@@ -44,6 +44,7 @@ func TestRebuiltForm(t *testing.T) {
 				strings.Replace(form, "1,2", "1,3", 1),
 				namePart + filePart,
 				namePart + filePart + "--BOUNDARY\r\n",
+				namePart + filePart + "--BOUNDARY\r\nX-Truncated: --",
 			} {
 				server.send(formRequest(key, "other", body)).wantError(422, runtime.TypeKeyReused)
 			}

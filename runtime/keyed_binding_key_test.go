@@ -3,6 +3,7 @@ package runtime
 import (
 	"errors"
 	"net/http"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -62,6 +63,27 @@ func TestParseKey(t *testing.T) {
 		variant := validKey[:19] + string(digit) + validKey[20:]
 		if _, err := parseKey("Idempotency-Key", []string{variant}, false); (err == nil) != strings.ContainsRune("89abAB", digit) {
 			t.Errorf("parseKey with variant %c = %v, want success only for 8, 9, a and b", digit, err)
+		}
+	}
+}
+
+func TestKeySchemaMayRequireQuotes(t *testing.T) {
+	t.Parallel()
+	op := &Operation{KeyHeader: "Idempotency-Key", CheckKey: func(key string) error {
+		_, err := strconv.Unquote(key)
+		return err
+	}}
+	for name, test := range map[string]struct {
+		values  []string
+		isValid bool
+	}{
+		"a quoted key":    {values: []string{`"order-1"`}, isValid: true},
+		"an unquoted key": {values: []string{"order-1"}},
+		"two headers":     {values: []string{`"order-1"`, `"order-2"`}},
+		"no header":       {},
+	} {
+		if _, err := recordKey(&http.Request{}, op, test.values, false); (err == nil) != test.isValid {
+			t.Errorf("%s: recordKey returned error %v, want success: %t", name, err, test.isValid)
 		}
 	}
 }

@@ -44,6 +44,16 @@ var releasedHashes = []struct {
 		"92d90be849fab96ded0bc708406ce18f83b81bf46d50ed94f53cfe76018aa817",
 	},
 	{
+		request: request{path: tablePath, body: strings.Repeat("[", 513) + strings.Repeat("]", 512) + ",[]]"},
+		v1:      "1534172c258dae1fa513ead97c2b8d7b9e9b33f322585bd58282c1207d09a27f",
+		v2:      "c1a77386033f03bf3e503d0db743207d94d14a4aa3400cf50e062016b10a8358",
+	},
+	{
+		request: request{path: tablePath, body: `{"name":"t"}`, header: http.Header{"Content-Type": {"text/plain"}}},
+		v1:      "06a3c93e873d8d3eeb311877fda6263edc5406b2d2fa35d79002234e72bb39aa",
+		v2:      "62c553d2d80cd84b08eb16e6863dfae12f7643b83ab2f378fe21bc7e15604eb2",
+	},
+	{
 		request{path: tablePath + "?a=%zz", body: `{"not JSON`},
 		"b9ef1244d3932bcf6b5165c98f3fc2cf5ebb8759593ba5c801e3f402a885af3e",
 		"a39c7704922c72e024a5fc9e056a471489f2f96b6793f85ca693ad74a4da572e",

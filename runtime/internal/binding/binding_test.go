@@ -27,6 +27,22 @@ func withFields(branch, token string) *binding.Request {
 	return r
 }
 
+// onBranch returns a request whose operation has a selector, which is omitted if branch is empty.
+func onBranch(branch string) *binding.Request {
+	r := newRequest(tables, storedBody)
+	r.Selectors = []httpmsg.Field{{In: "header", Name: "X-Branch"}}
+	if branch != "" {
+		r.HTTP.Header.Set("X-Branch", branch)
+	}
+	return r
+}
+
+func withQueryToken(token string) *binding.Request {
+	r := newRequest(tables+"?token="+token, "")
+	r.Credentials = []httpmsg.Field{{In: "query", Name: "token"}}
+	return r
+}
+
 func newForm(boundary, content string) *binding.Request {
 	r := newRequest(tables, "--"+boundary+"\r\nContent-Disposition: form-data; name=f\r\n\r\n"+content+"\r\n--"+boundary+"--")
 	r.HTTP.Header.Set("Content-Type", "multipart/form-data; boundary="+boundary)
@@ -39,6 +55,8 @@ func TestMatchesRecognizesRetries(t *testing.T) {
 	otherOperation.OperationID = "other"
 	stripped := newRequest("/base"+tables, "")
 	stripped.HTTP.URL.Path = tables
+	rewritten := newRequest(tables, "")
+	rewritten.HTTP.URL.Path = "/tenant" + tables
 	for name, c := range map[string]struct {
 		first, second *binding.Request
 		want          bool
@@ -56,9 +74,28 @@ func TestMatchesRecognizesRetries(t *testing.T) {
 		"a stripped base path":         {plain, stripped, false},
 		"another selector":             {withFields("main", "x"), withFields("test", "x"), false},
 		"another form":                 {newForm("a", "x"), newForm("a", "y"), false},
+
+		"another token without selectors": {first: withQueryToken("x"), second: withQueryToken("y"), want: true},
+		"an added selector":               {first: onBranch(""), second: onBranch("test")},
+		"a base path added by middleware": {first: plain, second: rewritten},
+		"another base path in a record without selectors": {
+			first:  newRequest("/base"+tables, storedBody),
+			second: onBranch("main"),
+		},
 	} {
 		if got, err := c.second.Matches(c.second.Binding(), c.first.Binding()); got != c.want || err != nil {
 			t.Errorf("%s: Matches = %v, %v, want %v", name, got, err, c.want)
+		}
+	}
+}
+
+func TestMatchesWithoutStoredOperation(t *testing.T) {
+	stored := onBranch("").Binding()
+	stored.Operation = ""
+	for branch, want := range map[string]bool{"": true, "test": false} {
+		r := onBranch(branch)
+		if got, err := r.Matches(r.Binding(), stored); got != want || err != nil {
+			t.Errorf("branch %q: Matches = %v, %v, want %v", branch, got, err, want)
 		}
 	}
 }

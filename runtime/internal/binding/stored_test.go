@@ -31,6 +31,7 @@ func TestBindingStoredFormat(t *testing.T) {
 		{newRequest(tables, storedBody), " hash=2", hashV2},
 		{newRequest(tables, "{\"name\":\"t\xff\"}"), " hash=2", "02ee44484ed69193ba40ea07693b611b756049e071684f0b5c6fe9d7d9e9375e"}, // invalid UTF-8
 		{withFields("main", "x"), " hash=3", "35294daf2e7113244b3112a8c36a5b5e72e96635e7558d899084a232df4b9847"},
+		{request: onBranch(""), suffix: " hash=3", hash: hashV2}, // an absent selector adds nothing
 		{
 			newForm("a", "x"), " hash=2 form=5e6afcb4258f8a04082096405f3aff07f111989da841f6fab4ee6f33460dc7ce",
 			"8142dac039f810f7c9df676f2abeb373af05d9ee975771c0762cfd51b98d5035",
@@ -54,9 +55,10 @@ func TestOldRecordsMatchOnlyTheirRequest(t *testing.T) {
 }
 
 func TestUnknownHashVersionIsAnError(t *testing.T) {
-	r := newRequest(tables, storedBody)
-	if got, err := r.Matches(r.Binding(), storedBinding(" hash=99", hashV1)); got || err == nil {
-		t.Errorf("Matches = %v, %v, want an error", got, err)
+	for _, r := range []*binding.Request{newRequest(tables, storedBody), onBranch("main")} {
+		if got, err := r.Matches(r.Binding(), storedBinding(" hash=99", hashV1)); got || err == nil {
+			t.Errorf("selectors %v: Matches = %v, %v, want an error", r.Selectors, got, err)
+		}
 	}
 }
 
