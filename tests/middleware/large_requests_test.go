@@ -1,6 +1,9 @@
 package middleware
 
 import (
+	"bytes"
+	"cmp"
+	"context"
 	"errors"
 	"io"
 	"net/http"
@@ -11,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/sqlguard"
 	"github.com/onceberg/onceberg/store"
@@ -144,14 +148,18 @@ func TestLargeUnauthenticatedRequestIsNotMarkedAsSubrequest(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		for _, p := range positions {
-			for _, rejection := range []int{401, 403} {
+			for _, rejection := range []int{401, 403, 302, 200} { // 200 is a login page
 				counted := 0
-				server := p.build(guardOn(t, newRecords(t), runtime.Config{}), checkWith(func(r *http.Request) int {
-					if !runtime.IsGuardRequest(r.Context()) {
-						counted++
-					}
-					return rejection
-				}), &stubCatalog{})
+				server := p.build(guardOn(t, newRecords(t), runtime.Config{}), func(http.Handler) http.Handler {
+					return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+						if !runtime.IsGuardRequest(r.Context()) {
+							counted++
+						}
+						w.Header().Set("Content-Type", "text/html")
+						w.WriteHeader(rejection)
+						io.WriteString(w, "<form>")
+					})
+				}, &stubCatalog{})
 				if got := serve(server, newRequest(updateTable, newKey(), paddedBody(20<<10), "Authorization", "guess")); got.Code != rejection || counted != 1 {
 					t.Errorf("%s: commit returned %d, want %d; saw %d unmarked requests, want 1", p.name, got.Code, rejection, counted)
 				}
@@ -200,5 +208,128 @@ func TestSlowBodyDoesNotDelayOtherRejections(t *testing.T) {
 		if got := send(server, updateTable, newKey()); got.Code != 403 || time.Since(start) > 0 {
 			t.Errorf("commit returned %d after %v, want an immediate 403", got.Code, time.Since(start))
 		}
+	})
+}
+
+// The server rejects the subrequest and the request in the same way.
+func TestLargeBodyOfRejectedCallerIsNotRead(t *testing.T) {
+	t.Parallel()
+	large := paddedBody(20 << 10)
+	for name, c := range map[string]struct {
+		request string
+		mode    runtime.Mode
+		server  http.Handler
+		want    int
+	}{
+		"a drop":                        {request: "DELETE " + tableURL, server: statusHandler(401), want: 401},
+		"a login page":                  {request: rename, server: htmlHandler, want: 200},
+		"authentication is down":        {request: rename, server: statusHandler(502), want: 502},
+		"authentication reads the body": {request: rename, server: afterReadingBody(onlyAlice(401))(nil), want: 401},
+		"an operation without keys in transactional mode": {
+			request: "POST " + tableURL + "/metrics",
+			mode:    runtime.ModeTransactional,
+			server:  statusHandler(401),
+			want:    401,
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			server := runtime.Protect(muxOf(c.server), newGuard(t, runtime.Config{Mode: c.mode}))
+			body := bytes.NewReader(large)
+			r := newRequest(c.request, newKey(), nil)
+			r.Body = io.NopCloser(body)
+			r.ContentLength = -1
+			got := serve(server, r)
+			if read := len(large) - body.Len(); got.Code != c.want || read > 16<<10 {
+				t.Errorf("%s: got %d after reading %d bytes, want %d after at most 16 KiB", name, got.Code, read, c.want)
+			}
+		})
+	}
+}
+
+// A handler runs twice, first without its body, only if the guard can't verify the caller.
+func TestLargeRequestReachesHandler(t *testing.T) {
+	t.Parallel()
+	const metrics = "POST /v1/p/namespaces/n/tables/t/metrics"
+	operations := []*runtime.Operation{
+		generated.OperationListNamespaces, generated.OperationRenameTable, generated.OperationReportMetrics,
+		keyed("POST", "/v1/compact", 200, nil),
+	}
+	for name, c := range map[string]struct {
+		position, request, token string // by default, Protect and a rename
+		isKnown                  bool
+		listStatus, wantRuns     int
+	}{
+		"a new caller who may not list":     {listStatus: 403, wantRuns: 2},
+		"a token that is invalid for reads": {listStatus: 401, wantRuns: 2},
+		"a known caller who may not list":   {isKnown: true, listStatus: 403, wantRuns: 1},
+		"a generated handler":               {position: "generated", listStatus: 403, wantRuns: 1},
+		"a signature that was verified":     {position: "Middleware", token: "DPoP t", listStatus: 200, wantRuns: 1},
+		"an operation without keys":         {request: metrics, listStatus: 401, wantRuns: 1},
+		"an operation without a rule":       {request: "POST /v1/compact", listStatus: 403, wantRuns: 1},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			runs := 0
+			build := guardPositions[cmp.Or(c.position, "Protect")]
+			guard := guardOn(t, newRecords(t), runtime.Config{})
+			server := build(guard, operations, func(w http.ResponseWriter, r *http.Request) {
+				if r.Method == http.MethodGet {
+					w.WriteHeader(c.listStatus)
+				} else {
+					runs++
+				}
+				new(stubCatalog).ServeHTTP(w, r)
+			})
+			request := cmp.Or(c.request, "POST /v1/p/tables/rename")
+			if c.isKnown {
+				send(server, request, newKey())
+				runs = 0
+			}
+
+			got := serve(server, newRequest(request, newKey(), paddedBody(20<<10), "Authorization", c.token))
+			if got.Code != 200 || runs != c.wantRuns {
+				t.Errorf("%s: got %d after %d runs, want 200 after %d", name, got.Code, runs, c.wantRuns)
+			}
+		})
+	}
+}
+
+func TestLargeRequestEndsIfAuthenticationIsInterrupted(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		mux := http.NewServeMux()
+		mux.Handle(rename, remoteCheck(time.Second, acceptAll)(&stubCatalog{}))
+		server := runtime.Protect(mux, guardOn(t, newRecords(t), runtime.Config{}))
+		ctx, cancel := context.WithCancel(t.Context())
+		time.AfterFunc(time.Millisecond, cancel)
+		for _, key := range []string{newKey(), ""} {
+			if got := serve(server, newRequest(rename, key, paddedBody(20<<10)).WithContext(ctx)); got.Code != 503 {
+				t.Errorf("key %q: rename returned %d %s, want 503", key, got.Code, got.Body)
+			}
+		}
+	})
+}
+
+func TestLargeCommitWithoutResponseIsNotReportedAsApplied(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		silent := http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
+		server := runtime.Protect(muxOf(silent), guardOn(t, newRecords(t), runtime.Config{}))
+		wantError(t, serve(server, newRequest(updateTable, newKey(), paddedBody(20<<10))), 500, runtime.TypeStateUnknown)
+	})
+}
+
+// The server can't list namespaces, so only the conflict shows that it accepts the caller.
+func TestResentCompressedCommitIsFoundInTable(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		mux := http.NewServeMux()
+		mux.Handle(updateTable, afterReadingBody(onlyAlice(401))(statusHandler(409)))
+		mux.HandleFunc("GET "+tableURL, func(w http.ResponseWriter, _ *http.Request) {
+			io.WriteString(w, tableWithFirstAppend)
+		})
+		server := runtime.Protect(mux, guardOn(t, newRecords(t), runtime.Config{}))
+		body := gzipped([]byte(strings.Repeat(" ", 20<<10) + firstAppend))
+		got := serve(server, newRequest(updateTable, "", body, "Authorization", "alice", "Content-Encoding", "gzip"))
+		wantResponse(t, got, 200, tableWithFirstAppend, false)
 	})
 }

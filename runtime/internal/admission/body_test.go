@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http/httptest"
 	"testing"
+	"testing/synctest"
 
 	"github.com/onceberg/onceberg/runtime/internal/admission"
 )
@@ -37,4 +38,14 @@ func TestWithheldBodyFailsAndRecordsRead(t *testing.T) {
 	_, err := io.ReadAll(body)
 	equal(t, "has failed", err != nil, true)
 	equal(t, "WasRead", body.WasRead(), true)
+}
+
+// A probe would consume the token of every retry, so the request could never succeed.
+func TestLargerBodyNeedsNoProbeWithSingleUseTokens(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCaller(admission.NewCallers(), "alice")
+		c.Request.ContentLength = admission.MaxAnonymousBody
+		c.NoteUsedToken()
+		equal(t, "IsLarge", c.IsLarge(), false)
+	})
 }

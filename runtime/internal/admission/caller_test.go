@@ -1,7 +1,12 @@
 package admission_test
 
 import (
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -72,4 +77,38 @@ func TestSpecDeclaredCredentials(t *testing.T) {
 	c.Entered.Header.Set("X-Badge", "7")
 	equal(t, "LacksRequiredAuth with the header", c.LacksRequiredAuth(), false)
 	equal(t, "credentials", strings.Join(c.Credentials(), ","), "x-badge\n7")
+}
+
+func TestCertificateOrPrincipalSatisfiesRequiredAuth(t *testing.T) {
+	c := newCaller(admission.NewCallers(), "")
+	c.RequiresAuth = true
+	c.Request.TLS = &tls.ConnectionState{}
+	equal(t, "LacksRequiredAuth with TLS alone", c.LacksRequiredAuth(), true)
+
+	c.Request.TLS.PeerCertificates = []*x509.Certificate{{Raw: []byte("alice")}}
+	equal(t, "LacksRequiredAuth with a client certificate", c.LacksRequiredAuth(), false)
+
+	c.Request.TLS = nil
+	c.Request = c.Request.WithContext(identity.WithPrincipal(t.Context(), "alice"))
+	equal(t, "LacksRequiredAuth with a principal", c.LacksRequiredAuth(), false)
+}
+
+func TestTokenIsNotAcceptedWithoutItsProof(t *testing.T) {
+	alice := newCaller(admission.NewCallers(), "alice")
+	alice.Entered.Header.Set("DPoP", "proof")
+	alice.NoteAccepted()
+	equal(t, "IsAccepted without the proof", newCaller(alice.Recent, "alice").IsAccepted(), false)
+}
+
+func TestOnlyOldestCallersAreEvicted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		recent := admission.NewCallers()
+		for i := range 17_000 {
+			r := &http.Request{URL: &url.URL{}, Header: http.Header{"Authorization": {fmt.Sprint("Bearer ", i)}}}
+			caller := admission.Caller{Recent: recent, Request: r, Entered: r}
+			caller.NoteAccepted()
+		}
+		equal(t, "IsAccepted for the oldest caller", newCaller(recent, "0").IsAccepted(), false)
+		equal(t, "IsAccepted for a recent caller", newCaller(recent, "16000").IsAccepted(), true)
+	})
 }

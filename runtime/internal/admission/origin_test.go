@@ -24,6 +24,10 @@ var (
 	allowed         = subrequest.Response{Result: verdict.ReadFound, Status: 200}
 	unauthenticated = subrequest.Response{Result: verdict.ReadDenied, Status: 401}
 	forbidden       = subrequest.Response{Result: verdict.ReadDenied, Status: 403}
+	timedOut        = subrequest.Response{Result: verdict.ReadFailed, HasTimedOut: true}
+
+	htmlHeader = http.Header{"Content-Type": {"text/html"}}
+	htmlPage   = admission.Response{Status: 200, Succeeded: true, Header: htmlHeader, Body: []byte("<html>")}
 )
 
 func newRequest(p admission.Prober) admission.Request {
@@ -74,4 +78,161 @@ func TestClassify401AfterAcceptedSubrequest(t *testing.T) {
 			equal(t, "HasPublicReads", r.Caller.Recent.HasPublicReads(), !isUsedUp)
 		}
 	})
+}
+
+func afterAuthentication(r *admission.Request) { r.MayPrecedeAuthentication = false }
+func inTransaction(r *admission.Request)       { r.IsInTransaction = true }
+func acceptedCaller(r *admission.Request)      { r.Caller.NoteAccepted() }
+
+// publicReads shows the guard a server that serves a subrequest, but rejects its caller's mutation.
+func publicReads(r *admission.Request) {
+	earlier := newRequest(prober{found: allowed, wasAccepted: true})
+	earlier.Caller = newCaller(r.Caller.Recent, "invalid")
+	earlier.Classify(admission.Response{Status: 401})
+}
+
+type originCase struct {
+	given    func(*admission.Request)
+	response admission.Response
+	probe    subrequest.Response
+}
+
+func (c originCase) origin(t *testing.T) (origin admission.Origin) {
+	synctest.Test(t, func(*testing.T) {
+		r := newRequest(prober{found: c.probe})
+		if c.given != nil {
+			c.given(&r)
+		}
+		origin = r.Classify(c.response).Origin
+	})
+	return origin
+}
+
+// Any other origin releases the key, so a retry would run the handler again. A rejected probe alone
+// is not proof, because the token may have expired while the handler ran.
+func TestResponseIsAttributedToHandler(t *testing.T) {
+	noSuchTable := []byte(`{"error":{"type":"NoSuchTableException"}}`)
+	for name, c := range map[string]originCase{
+		"a validation error": {
+			response: admission.Response{Status: 422},
+			probe:    unauthenticated,
+		},
+		"a request timeout": {
+			response: admission.Response{Status: 408},
+			probe:    unauthenticated,
+		},
+		"a rejection after the deadline": {
+			response: admission.Response{Status: 400, HasTimedOut: true},
+			probe:    unauthenticated,
+		},
+		"a rejection of the body in a transaction": {
+			given:    inTransaction,
+			response: admission.Response{Status: 400, HasReadBody: true},
+			probe:    allowed,
+		},
+		"a rejection of the body where reads are public": {
+			given:    publicReads,
+			response: admission.Response{Status: 400, HasReadBody: true},
+			probe:    allowed,
+		},
+		"a missing table where reads are public": {
+			given:    publicReads,
+			response: admission.Response{Status: 404, Body: noSuchTable},
+			probe:    allowed,
+		},
+		"a missing table on a server without listNamespaces": {
+			response: admission.Response{Status: 404, Body: noSuchTable},
+			probe:    subrequest.Response{Status: 404},
+		},
+		"a redirect after authentication": {
+			given:    afterAuthentication,
+			response: admission.Response{Status: 303, Succeeded: true},
+			probe:    unauthenticated,
+		},
+		"a redirect for a caller who may read": {
+			response: admission.Response{Status: 303, Succeeded: true},
+			probe:    allowed,
+		},
+		"a page after authentication": {
+			given:    afterAuthentication,
+			response: htmlPage,
+			probe:    unauthenticated,
+		},
+		"a page after the body was read": {
+			response: admission.Response{Status: 200, Succeeded: true, Header: htmlHeader, HasReadBody: true},
+			probe:    unauthenticated,
+		},
+		"an unchecked page with no transaction to roll back": {
+			response: htmlPage,
+			probe:    timedOut,
+		},
+		"a page in a transaction for a caller who may read": {
+			given:    inTransaction,
+			response: htmlPage,
+			probe:    allowed,
+		},
+		"JSON labeled as HTML in a transaction": {
+			given:    inTransaction,
+			response: admission.Response{Status: 200, Succeeded: true, Header: htmlHeader, Body: []byte("{}")},
+			probe:    timedOut,
+		},
+	} {
+		equal(t, "origin of "+name, c.origin(t), admission.FromHandler)
+	}
+}
+
+// The guard stores the handler's responses, and a rejected caller must leave no record.
+func TestResponseIsNotAttributedToHandler(t *testing.T) {
+	for name, c := range map[string]originCase{
+		"a page that ignores a required body": {
+			given:    func(r *admission.Request) { r.NeedsBody = true },
+			response: htmlPage,
+			probe:    allowed,
+		},
+		"a 400 for a caller who must log in": {
+			response: admission.Response{Status: 400},
+			probe:    unauthenticated,
+		},
+		"a body limit's 413": {
+			response: admission.Response{Status: 413},
+			probe:    allowed,
+		},
+		"a redirect that the operation never returns": {
+			given:    acceptedCaller,
+			response: admission.Response{Status: 302},
+		},
+		"a login redirect after the session ended": {
+			given:    acceptedCaller,
+			response: admission.Response{Status: 302, Succeeded: true},
+			probe:    unauthenticated,
+		},
+		"a login redirect after the body was read": {
+			response: admission.Response{Status: 302, Succeeded: true, HasReadBody: true},
+			probe:    unauthenticated,
+		},
+	} {
+		equal(t, name+" is from the handler", c.origin(t) == admission.FromHandler, false)
+	}
+}
+
+// After a consumed token, the client is told that its request was not executed.
+func TestTokenIsNotReportedAsUsedUpAfterTakeover(t *testing.T) {
+	r := newRequest(prober{found: unauthenticated, wasAccepted: true})
+	r.IsTakenOver = true
+	equal(t, "IsTokenUsedUp", r.Classify(admission.Response{Status: 401}).IsTokenUsedUp, false)
+}
+
+// The guard skips costly subrequests, including the load that tells which table a drop refers to.
+func TestThrottlingWithoutSubrequestIsNotCostly(t *testing.T) {
+	r := newRequest(prober{})
+	r.Classify(admission.Response{Status: 429})
+	equal(t, "HasCostlySubrequests", r.Caller.HasCostlySubrequests(), false)
+}
+
+// The guard won't decompress this commit, so it must look for an earlier attempt in its memory.
+func TestRejectionOfUncheckedBodyIsFromAuthentication(t *testing.T) {
+	r := newRequest(prober{found: forbidden})
+	r.IsUnchecked = true
+	got := r.Classify(admission.Response{Status: 403, HasReadBody: true})
+	equal(t, "origin", got.Origin, admission.FromAuthentication)
 }

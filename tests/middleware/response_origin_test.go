@@ -1,0 +1,93 @@
+package middleware
+
+import (
+	"errors"
+	"io"
+	"net/http"
+	"testing"
+	"testing/synctest"
+
+	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/store"
+)
+
+func statusHandler(status int) http.HandlerFunc {
+	return func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) }
+}
+
+var htmlHandler = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set("Content-Type", "text/html")
+	io.WriteString(w, "<html>")
+})
+
+// The page may be a login page, so the guard rolls the drop back.
+func TestUncheckedPageInTransactionIsNotReportedAsApplied(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		mux := muxOf(statusHandler(500))
+		mux.Handle("DELETE "+tableURL, htmlHandler)
+		server := runtime.Protect(mux, newGuard(t, runtime.Config{Mode: runtime.ModeTransactional}))
+		if got := send(server, "DELETE "+tableURL, newKey()); got.Code != 503 {
+			t.Errorf("drop returned %d %s, want 503", got.Code, got.Body)
+		}
+	})
+}
+
+// For other APIs the guard must run after authentication, so the rejection is the handler's.
+func TestOtherAPIReplaysRejectionThatIgnoredBody(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		guard := newGuard(t, runtime.Config{Mode: runtime.ModeTransactional})
+		server := runtime.Middleware(guard, shopOperations("POST", "/orders"))(statusHandler(412))
+		wantResponse(t, send(server, "POST /orders", "order-1"), 412, "", false)
+		wantResponse(t, send(server, "POST /orders", "order-1"), 412, "", true)
+	})
+}
+
+// Alice sends no credentials, because the server identifies her by her connection.
+func TestPrincipalDoesNotVouchForAnonymousCallers(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		check := checkWith(func(r *http.Request) int {
+			if runtime.Principal(r.Context()) == "" {
+				return http.StatusBadRequest
+			}
+			return 0
+		})
+		records := newRecords(t)
+		server := runtime.Protect(muxOf(check(&stubCatalog{})), guardOn(t, records, runtime.Config{}))
+		alice := runtime.WithPrincipal(t.Context(), "alice")
+		wantResponse(t, serve(server, newRequest(purge, newKey(), nil).WithContext(alice)), 204, "", false)
+
+		key := newKey()
+		wantResponse(t, send(server, purge, key), 400, "", false)
+		if _, err := records.Load(t.Context(), key); !errors.Is(err, store.ErrNotFound) {
+			t.Errorf("Load error = %v, want ErrNotFound", err)
+		}
+	})
+}
+
+// The guard skips the load before a drop only for callers who have yet to be authenticated.
+func TestDropWithPrincipalLoadsTableDespiteSingleUseTokens(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		requests := map[string]int{} // by principal
+		singleUse := checkWith(func(r *http.Request) int {
+			name := runtime.Principal(r.Context())
+			requests[name]++
+			if name == "" && requests[name] > 1 {
+				return http.StatusUnauthorized
+			}
+			return 0
+		})
+		server := runtime.Protect(muxOf(singleUse(&stubCatalog{})), guardOn(t, newRecords(t), runtime.Config{}))
+		if got := send(server, purge, newKey(), "Authorization", "once"); got.Code != 503 {
+			t.Fatalf("drop with a single-use token returned %d, want 503", got.Code)
+		}
+
+		send(authenticate(server), purge, newKey(), "Authorization", "alice-1")
+		if got := requests["alice"]; got != 2 {
+			t.Errorf("server saw %d requests from Alice, want a load and a drop", got)
+		}
+	})
+}
