@@ -180,9 +180,23 @@ func TestRequestBody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server := newEchoServer(t)
 		server.setHandler(respondWith(204, ""))
+		server.http = http.MaxBytesHandler(server.http, 100) // replaces http.NoBody
 		server.send(request{
 			method: http.MethodDelete, path: tablePath, key: newKey(), header: http.Header{"Content-Encoding": {"gzip"}},
 		}).want(204, "")
+	})
+}
+
+func TestChunkedBodyAboveLimitIsRejected(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := newServer(t, respondWith(200, "{}"), func(cfg *runtime.Config) { cfg.MaxRequestBody = 5 })
+		r := request{key: newKey()}.http()
+		r.ContentLength = -1
+		got := &response{ResponseRecorder: httptest.NewRecorder(), t: t}
+		server.http.ServeHTTP(got, r)
+		got.wantError(413, "PayloadTooLargeException")
+		server.wantRuns(0)
 	})
 }
 
@@ -223,6 +237,7 @@ func TestBodyCannotBeRead(t *testing.T) {
 		}{
 			{io.ErrUnexpectedEOF, 400, "BadRequestException"},
 			{&http.MaxBytesError{Limit: 7}, 413, "PayloadTooLargeException"}, // from middleware
+			{err: runtime.Errorf(429, "QuotaException", "upload quota exceeded"), status: 429, typ: "QuotaException"},
 		} {
 			r := request{key: newKey()}.http()
 			r.Body = io.NopCloser(iotest.ErrReader(test.err))

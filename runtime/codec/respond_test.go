@@ -3,6 +3,7 @@ package codec
 import (
 	"encoding/json"
 	"math"
+	"net/http"
 	"net/http/httptest"
 	"testing"
 
@@ -40,5 +41,20 @@ func TestRespond(t *testing.T) {
 		if err := Respond(response, request, op, result); err == nil || response.Body.Len() > 0 {
 			t.Errorf("Respond(%v) wrote %q and returned %v, want no body and an error", result, response.Body, err)
 		}
+	}
+}
+
+func TestRespondOneOfKeepsChosenStatus(t *testing.T) {
+	t.Parallel()
+	var guard *runtime.Guard
+	op := &runtime.Operation{Method: "GET", Path: "/a", Status: 200}
+	handler := guard.Handler(op, op.Path, func(w http.ResponseWriter, r *http.Request) error {
+		runtime.SetStatus(r.Context(), 202)
+		return RespondOneOf(w, r, op, nil, []Success{{Status: 200}, {Status: 202}})
+	})
+	response := httptest.NewRecorder()
+	handler.ServeHTTP(response, httptest.NewRequest("GET", "/a", nil))
+	if response.Code != 202 {
+		t.Errorf("GET returned %d, want 202", response.Code)
 	}
 }

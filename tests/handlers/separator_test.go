@@ -4,6 +4,8 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 
@@ -133,6 +135,36 @@ func TestSubrequestsUseAdvertisedSeparator(t *testing.T) {
 					t.Errorf("%s %s: the subrequest loaded %s, want a.b%%2Ec", name, base, got)
 				}
 			}
+		}
+	}
+}
+
+// A function calls another route with its own context, which holds the levels of its own namespace.
+func TestNestedRequestIsAuthorizedForItsOwnNamespace(t *testing.T) {
+	t.Parallel()
+	for path, want := range map[string][]string{
+		"/v1/id-dot/namespaces/hr.pay": {"hr", "pay"},
+		"/v1/id-plain/namespaces/a.b":  {"a.b"},
+	} {
+		var checked []string
+		guard := newGuard(t, runtime.Config{Authorize: func(_ context.Context, req *runtime.Request) (err error) {
+			checked, err = req.NamespaceLevels()
+			return err
+		}})
+		var server http.Handler
+		api := recordingAPI("", new([]string))
+		api.GetConfig = configOfTenants
+		api.NamespaceExists = func(ctx context.Context, _ generated.NamespaceExistsInput) error {
+			server.ServeHTTP(httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, "GET", path, nil))
+			return nil
+		}
+		server = generated.Handler(api, guard)
+		respond(server, "GET /v1/config?warehouse=dot")
+		respond(server, "GET /v1/config?warehouse=plain")
+
+		respond(server, "HEAD /v1/id-dot/namespaces/a.b")
+		if !slices.Equal(checked, want) {
+			t.Errorf("GET %s: Authorize saw %q, want %q", path, checked, want)
 		}
 	}
 }
