@@ -50,6 +50,9 @@ func TestColdHighLatencyPoolLendsConnection(t *testing.T) {
 		if !lendsConnection(t, s) {
 			t.Error("lendsConnection() = false, want true: the pool was treated as small")
 		}
+		if !lendsConnection(t, s) {
+			t.Error("second lendsConnection() = false, want true: the pool's size was forgotten")
+		}
 	})
 }
 

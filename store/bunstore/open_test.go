@@ -16,6 +16,7 @@ import (
 
 	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
+	"github.com/onceberg/onceberg/store"
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
@@ -129,6 +130,29 @@ func TestCloseLeavesCallerDatabaseOpen(t *testing.T) {
 			t.Errorf("PingContext() = %v after closing the store, want the database to stay open", err)
 		}
 	})
+}
+
+func TestClosedStoreDoesNotUseCallerDatabase(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	s := openOnSQLitePool(t)
+	claim := reserveFor(t, s, time.Hour)
+	s.Close()
+
+	_, errLoad := s.Load(ctx, claim.Key)
+	_, errPurge := s.PurgeExpired(ctx, 1)
+	for method, err := range map[string]error{
+		"Load":             errLoad,
+		"PurgeExpired":     errPurge,
+		"Reserve":          reserve(ctx, s, newClaim()),
+		"Release":          s.Release(ctx, claim.Key, claim.Token),
+		"Transact":         transact(ctx, s, true, execute()),
+		"RunInTransaction": s.RunInTransaction(ctx, execute()),
+	} {
+		if !errors.Is(err, store.ErrClosed) {
+			t.Errorf("%s() = %v, want ErrClosed", method, err)
+		}
+	}
 }
 
 // Handlers get all connections of MaxPoolSize. With fewer, those that wait for a second connection could block each other.

@@ -68,6 +68,7 @@ var corruptions = map[string]string{
 	"reserved with finalized_at":   "http_status = NULL",
 	"reserved with a response":     "http_status = NULL, finalized_at = NULL, lease_expires_at = expires_at",
 	"reserved without a lease":     "http_status = NULL, finalized_at = NULL, response_headers = NULL, response_encoding = NULL, response_summary = NULL",
+	"hash with one byte":           "request_hash = 'ab'",
 	"short hash":                   "request_hash = 'abc'",
 	"hash in upper case":           "principal_hash = upper(principal_hash)",
 	"hash that is not hexadecimal": "principal_hash = concat('zz', substr(principal_hash, 3))",

@@ -86,11 +86,13 @@ func TestAbandonedCommitsCountAgainstPool(t *testing.T) {
 	// PostgreSQL hides the sessions of a user from a role that lacks that user's permissions.
 	withRole := databases[0]
 	withRole.name = "role"
+	held := newClaim()
 	var nodes []node
 	for _, d := range []database{databases[0], driverNamed("OpenDB-pgx"), driverNamed("pgbouncer"), withRole, teamPool} {
 		dsn := server.Database(t)
 		admin := open(t, dsn)
 		mustMigrate(t, admin)
+		mustReserve(t, admin, held)
 		mustExec(t, admin.Base(), "CREATE TABLE events (n INT)")
 		switch d.name {
 		case "pgbouncer":
@@ -113,6 +115,12 @@ func TestAbandonedCommitsCountAgainstPool(t *testing.T) {
 			n.s.Base().SetMaxOpenConns(3) // it always keeps two connections for other work
 		}
 		abandonCommits(t, n.s, "", func() int { return countOf(t, n.admin, waitingOnPostgres) })
+		if got, err := n.s.Reserve(t.Context(), newAttempt(held)); err != nil || got.Existing == nil {
+			t.Errorf("node %d: Reserve() of a held key = %+v, %v; want its record", i, got, err)
+		}
+		if _, err := n.s.Reserve(t.Context(), newClaim()); !errors.Is(err, sqldialect.ErrNoStandby) {
+			t.Errorf("node %d: Reserve() of a new key = %v, want ErrNoStandby", i, err)
+		}
 		first, err := n.s.Base().Conn(t.Context())
 		if err != nil {
 			t.Errorf("node %d: Conn() = %v, want a connection left for reads", i, err)

@@ -381,3 +381,15 @@ func TestMissingFile(t *testing.T) {
 		t.Error("Open() of a missing file succeeded, want an error")
 	}
 }
+
+// Package storetest lets a store ignore NoTakeover, but more retries then get "state unknown".
+func TestReserveHonorsNoTakeover(t *testing.T) {
+	t.Parallel()
+	s, _ := databases[2].openMigrated(t)
+	retry := newAttempt(reserveFor(t, s, time.Minute))
+	retry.NoTakeover = true
+	s.SetSkew(2 * time.Minute)
+	if got, err := s.Reserve(t.Context(), retry); err != nil || got.Existing == nil || !got.Existing.LeaseExpired {
+		t.Errorf("Reserve() = %+v, %v; want the lost attempt's reservation", got, err)
+	}
+}

@@ -4,7 +4,10 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"github.com/uptrace/bun"
 
 	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
@@ -146,6 +149,35 @@ func TestCancelDuringCommit(t *testing.T) {
 		lock.Rollback()
 		if err := <-result; err != nil && !errors.Is(err, store.ErrUnknownOutcome) {
 			t.Errorf("%s: RunInTransaction() = %v, want nil or ErrUnknownOutcome", d.name, err)
+		}
+	})
+}
+
+func TestFinalRecordHoldsKeyAgainstItsOwnToken(t *testing.T) {
+	t.Parallel()
+	s, _ := databases[2].openMigrated(t)
+	claim := commitNewKey(t, s)
+	if rec, err := s.Transact(t.Context(), claim, emptyMutation); err != nil || rec == nil || !rec.Final() {
+		t.Errorf("repeated Transact() = %+v, %v; want the final record", rec, err)
+	}
+}
+
+// A node stalls after its commit until the record has been purged. ErrLeaseLost would imply a
+// rollback.
+func TestCommitSucceedsIfKeyIsLostAfterward(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		admin, _ := databases[2].openMigrated(t)
+		createAccounts(t, admin)
+		stall := afterQueryHook(func(_ context.Context, event *bun.QueryEvent) {
+			if event.Query == "COMMIT" {
+				mustExec(t, admin.Base(), loseRecord)
+				<-time.After(time.Second)
+			}
+		})
+		s := newStoreOn(t, admin.Base().WithQueryHook(stall))
+		if rec, err := s.Transact(t.Context(), newClaim(), depositMutation); rec != nil || err != nil {
+			t.Errorf("Transact() = %+v, %v; want nil, nil", rec, err)
 		}
 	})
 }

@@ -180,6 +180,9 @@ func TestPermanentConflict(t *testing.T) {
 	if rec != nil || err == nil || !strings.Contains(err.Error(), "no luck") {
 		t.Errorf("Transact() = %v, %v; want the serialization failure", rec, err)
 	}
+	if !errors.Is(err, store.ErrBusy) {
+		t.Errorf("Transact() error = %v, want ErrBusy", err)
+	}
 	if runs != 10 {
 		t.Errorf("the mutation ran %d times, want 10", runs)
 	}
@@ -282,4 +285,37 @@ func TestUnknownCommit(t *testing.T) {
 			t.Errorf("Transact() = %v, %v; want %v", rec, err, store.ErrUnknownOutcome)
 		}
 	})
+}
+
+func TestRunInTransactionCannotBeNested(t *testing.T) {
+	t.Parallel()
+	s, _ := databases[2].openMigrated(t)
+	nested := func(ctx context.Context) error { return s.RunInTransaction(ctx, execute()) }
+	if err := transact(t.Context(), s, true, nested); err == nil {
+		t.Error("nested RunInTransaction() = nil, want an error, because it would commit without the record")
+	}
+}
+
+func TestFailedReadOnlyCommitIsRefused(t *testing.T) {
+	t.Parallel()
+	s, _ := databases[0].openMigrated(t)
+	mustExec(t, s.Base(), "CREATE TABLE deferred (n INT UNIQUE DEFERRABLE INITIALLY DEFERRED)")
+	handler := execute("INSERT INTO deferred VALUES (1), (1)", "SET TRANSACTION READ ONLY")
+	for _, keyed := range []bool{false, true} {
+		if err := transact(t.Context(), s, keyed, handler); !errors.Is(err, store.ErrRefused) {
+			t.Errorf("transact(keyed=%t) = %v, want ErrRefused", keyed, err)
+		}
+	}
+}
+
+func TestSessionSettingsDoNotBlockLaterKeys(t *testing.T) {
+	t.Parallel()
+	_, dsn := databases[0].openMigrated(t)
+	s := driverNamed("pgx").open(t, dsn)
+	s.Base().SetMaxOpenConns(1)
+	handler := execute("SET default_transaction_read_only = on", "SET search_path = tenant")
+	if err := transact(t.Context(), s, true, handler); err != nil {
+		t.Fatal(err)
+	}
+	mustReserve(t, s, newClaim())
 }
