@@ -1,0 +1,202 @@
+package middleware
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+
+	"github.com/onceberg/onceberg/runtime"
+)
+
+// This file covers what middleware before the guard can do around a successful handler.
+
+// An interceptor is the body of a middleware function.
+type interceptor func(w http.ResponseWriter, r *http.Request, next http.Handler)
+
+// onFirstMutation is middleware that calls f for the first mutation and forwards other requests.
+func (f interceptor) onFirstMutation(next http.Handler) http.Handler {
+	var isDone atomic.Bool
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodGet || isDone.Swap(true) {
+			next.ServeHTTP(w, r)
+			return
+		}
+		f(w, r, next)
+	})
+}
+
+// replaceStatus discards the handler's response and writes each of statuses instead.
+func replaceStatus(statuses ...int) interceptor {
+	return func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+		serve(next, r)
+		for _, status := range statuses {
+			w.WriteHeader(status)
+		}
+	}
+}
+
+const startJob = "POST /v1/jobs"
+
+var jobOperation = keyed(http.MethodPost, "/v1/jobs", http.StatusCreated, nil)
+
+// jobHandler guards h the way generated code does.
+func jobHandler(guard *runtime.Guard, h runtime.Handler) http.Handler {
+	guard.DeclareEndpoints([]string{jobOperation.Endpoint()})
+	return guard.Handler(jobOperation, jobOperation.Path, h)
+}
+
+// jobServer serves a custom operation that succeeds with status and an empty body.
+func jobServer(guard *runtime.Guard, status int, intercept interceptor) http.Handler {
+	handler := jobHandler(guard, func(w http.ResponseWriter, _ *http.Request) error {
+		w.WriteHeader(status)
+		return nil
+	})
+	return runtime.Protect(intercept.onFirstMutation(handler), guard, jobOperation)
+}
+
+func TestSuccessForwardedByMiddlewareIsStored(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		status  int
+		written []int // by the middleware
+	}{
+		"an empty 200 is forwarded":   {status: 200, written: []int{200}},
+		"the status is written twice": {status: 201, written: []int{201, 201}},
+		"201 becomes 202":             {status: 201, written: []int{202}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				guard := guardOn(t, newRecords(t), runtime.Config{})
+				server := jobServer(guard, test.status, replaceStatus(test.written...))
+				key := newKey()
+				wantResponse(t, send(server, startJob, key), test.written[0], "", false)
+				wantResponse(t, send(server, startJob, key), test.status, "", true)
+			})
+		})
+	}
+}
+
+// finalStatusWriter skips informational responses, as a client does.
+type finalStatusWriter struct{ *httptest.ResponseRecorder }
+
+func (w finalStatusWriter) WriteHeader(status int) {
+	if status >= http.StatusOK {
+		w.ResponseRecorder.WriteHeader(status)
+	}
+}
+
+func TestClientGetsNoSuccessAfterMiddlewareRollsBack(t *testing.T) {
+	t.Parallel()
+	for name, rollBack := range map[string]interceptor{
+		"it writes nothing": replaceStatus(),
+		"it fails after an informational response": func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+			w.WriteHeader(http.StatusProcessing)
+			next.ServeHTTP(w, r)
+			w.WriteHeader(http.StatusInternalServerError)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				server := jobServer(guardOn(t, newRecords(t), runtime.Config{}), http.StatusOK, rollBack)
+				got := httptest.NewRecorder()
+				server.ServeHTTP(finalStatusWriter{got}, newRequest(startJob, newKey(), nil))
+				wantError(t, got, 500, runtime.TypeStateUnknown)
+			})
+		})
+	}
+}
+
+// The loads don't show the commit, but they may be stale.
+func TestRejectionAfterSuccessIsReplacedOnlyForCommits(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		guard := guardOn(t, newRecords(t), runtime.Config{})
+		reject := replaceStatus(http.StatusBadRequest)
+
+		commit := serve(aroundMux(guard, reject.onFirstMutation, &stubCatalog{}), aliceCommits(newKey()))
+		wantError(t, commit, 500, runtime.TypeStateUnknown)
+		job := send(jobServer(guard, http.StatusCreated, reject), startJob, newKey())
+		wantResponse(t, job, 400, "", false)
+	})
+}
+
+// Middleware sends its own request with the client's context. If the guard took that for the rerun
+// of a rolled-back transaction, it would release the key of an applied request.
+func TestNestedRequestIsNotMistakenForRerun(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		request       string
+		hasOtherGuard bool
+	}{
+		"another method":                 {request: "DELETE " + tableURL},
+		"another table":                  {request: updateTable + "2"},
+		"a copy goes to another catalog": {request: updateTable, hasOtherGuard: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				guard := guardOn(t, newRecords(t), runtime.Config{})
+				nestedGuard := guard
+				if test.hasOtherGuard {
+					nestedGuard = guardOn(t, newRecords(t), runtime.Config{})
+				}
+				nested := runtime.Middleware(nestedGuard, runtime.IcebergOperations())(muxOf(&stubCatalog{}))
+				followUp := interceptor(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+					next.ServeHTTP(w, r)
+					serve(nested, newRequest(test.request, "", nil).WithContext(r.Context()))
+				})
+				server := aroundMux(guard, followUp.onFirstMutation, &stubCatalog{})
+
+				key := newKey()
+				first := serve(server, aliceCommits(key))
+				wantResponse(t, serve(server, aliceCommits(key)), 200, first.Body.String(), true)
+			})
+		})
+	}
+}
+
+func TestMirroredRequestIsStoredByMirrorsGuard(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		mirrorGuard := guardOn(t, newRecords(t), runtime.Config{})
+		mirror := runtime.Middleware(mirrorGuard, runtime.IcebergOperations())(muxOf(&stubCatalog{}))
+		key := newKey()
+		mirrorFirst := interceptor(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+			serve(mirror, aliceCommits(key).WithContext(r.Context()))
+			next.ServeHTTP(w, r)
+		})
+		server := aroundMux(guardOn(t, newRecords(t), runtime.Config{}), mirrorFirst.onFirstMutation, &stubCatalog{})
+
+		first := serve(server, aliceCommits(key))
+		wantResponse(t, serve(mirror, aliceCommits(key)), 200, first.Body.String(), true)
+	})
+}
+
+func TestKeylessResponseStreamsThroughProtect(t *testing.T) {
+	t.Parallel()
+	guard := guardOn(t, newRecords(t), runtime.Config{})
+	flush := func(w http.ResponseWriter, _ *http.Request) error { return http.NewResponseController(w).Flush() }
+	server := runtime.Protect(jobHandler(guard, flush), guard, jobOperation)
+
+	if got := send(server, startJob, ""); !got.Flushed {
+		t.Error("Flushed = false, want true")
+	}
+}
+
+// A success without a record must not make Protect move the guard ahead of authentication.
+func TestBypassedStoreIsNotMistakenForMissingMiddleware(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		records := &reservationCounter{Store: brokenStore{newRecords(t)}}
+		guard := guardOn(t, records, runtime.Config{OnStoreError: runtime.StoreErrorBypass})
+		server := aroundMux(guard, onlyAlice(401), &stubCatalog{})
+		serve(server, aliceCommits(newKey()))
+
+		records.calls.Store(0)
+		send(server, updateTable, newKey())
+		if got := records.calls.Load(); got != 0 {
+			t.Errorf("an unauthenticated request called Reserve %d times, want 0", got)
+		}
+	})
+}
