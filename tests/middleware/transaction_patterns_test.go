@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -27,19 +28,43 @@ import (
 // The middleware commits unless the handler panics.
 func TestPanicReachesMiddleware(t *testing.T) {
 	t.Parallel()
-	for i := range 4 {
-		key, value := i%2 == 0, []any{http.ErrAbortHandler, "halfway"}[i/2]
-		synctest.Test(t, func(t *testing.T) {
-			c := &stagingCatalog{committed: emptyTable, afterChange: func() error { panic(value) }}
-			h, k := withBody(transactingHTTP(false, respondWith(500))(guardOn(t, newRecords(t), runtime.Config{}), c), firstAppend), ""
-			if key {
-				k = newKey()
-			}
-			code := 0
-			text := panicOf(func() { code = send(h, updateTable, k).Code })
-			if c.commits != 0 || (code == 500) != (value == "halfway") {
-				t.Errorf("key %v, panic with %v: got %d commits, status %d and panic %q; want no commits, and a 500 only for halfway", key, value, c.commits, code, text)
-			}
+	errHalfway := errors.New("failed halfway")
+	for name, test := range map[string]struct {
+		key       string
+		value     error
+		wantAbort bool // net/http must get the panic, so that it closes the connection
+	}{
+		"a keyed commit panics":   {key: newKey(), value: errHalfway},
+		"a keyless commit panics": {value: errHalfway},
+		"a keyed commit aborts":   {key: newKey(), value: http.ErrAbortHandler, wantAbort: true},
+		"a keyless commit aborts": {value: http.ErrAbortHandler, wantAbort: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				catalog := &stagingCatalog{committed: emptyTable, afterChange: func() error { panic(test.value) }}
+				guard := guardOn(t, newRecords(t), runtime.Config{})
+				build := transactingHTTP(false, respondWith(500))
+				server := withBody(build(guard, catalog), firstAppend)
+
+				var response *httptest.ResponseRecorder
+				escaped := panicOf(func() { response = send(server, updateTable, test.key) })
+
+				if catalog.runs != 1 || catalog.commits != 0 {
+					t.Errorf("got %d runs and %d commits, want 1 run and no commit", catalog.runs, catalog.commits)
+				}
+				if test.wantAbort {
+					if escaped != http.ErrAbortHandler.Error() {
+						t.Errorf("server panicked with %q, want %q", escaped, http.ErrAbortHandler)
+					}
+					return
+				}
+				if response == nil {
+					t.Fatalf("server panicked with %q, want a response", escaped)
+				}
+				if response.Code != 500 || !strings.Contains(response.Body.String(), runtime.TypeStateUnknown) {
+					t.Errorf("got %d %s, want 500 %s", response.Code, response.Body, runtime.TypeStateUnknown)
+				}
+			})
 		})
 	}
 }
