@@ -2,7 +2,9 @@ package runtime_test
 
 import (
 	"context"
+	"io"
 	"net/http"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -109,4 +111,44 @@ func TestDropRolledBackBehindTimeoutIsNotStored(t *testing.T) {
 			t.Error("the drop was stored as a success, want no stored outcome")
 		}
 	})
+}
+
+// unreachableStandby is a database that can't confirm that a change is durable.
+type unreachableStandby struct{}
+
+func (unreachableStandby) AwaitDurable(context.Context) error { return errConnection }
+
+// The guard sees the rename in the catalog, but can't store a success that may not be durable.
+func TestRenameIsNotRepeatedAfterFailedDurabilityWait(t *testing.T) {
+	t.Parallel()
+	for name, respond := range map[string]func(http.ResponseWriter){
+		"the handler fails":          func(w http.ResponseWriter) { w.WriteHeader(http.StatusInternalServerError) },
+		"the handler writes nothing": func(http.ResponseWriter) {},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				server := newServer(t, nil, func(cfg *runtime.Config) { cfg.Durable = unreachableStandby{} })
+				table := "t"
+				server.http = runtime.Protect(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+					switch {
+					case r.Method == http.MethodPost:
+						server.runs.Add(1)
+						table = "u"
+						respond(w)
+					case strings.HasSuffix(r.URL.Path, "/"+table):
+						io.WriteString(w, tableWith(7))
+					default:
+						http.Error(w, `{"error":{"type":"NoSuchTableException"}}`, http.StatusNotFound)
+					}
+				}), server.guard)
+				body := `{"source":{"namespace":["ns"],"name":"t"},"destination":{"namespace":["ns"],"name":"u"}}`
+				rename := request{path: "/v1/tables/rename", key: newKey(), body: body}
+				server.send(rename)
+
+				table = "t" // another client renames it back
+				server.send(rename).wantError(500, runtime.TypeStateUnknown)
+				server.wantRuns(1)
+			})
+		})
+	}
 }

@@ -67,11 +67,9 @@ func (r *Recovery) verifyChange(h *History, a Attempt, facts verdict.FailureFact
 		facts.IsUncheckedDrop = found.Read == verdict.ReadFailed || wasNeverSeen
 	}
 
-	v := verdict.AfterFailure(facts)
-	if v.Action != verdict.Succeed && v.Action != verdict.KeepAndStoreSuccess {
-		h.isUnverified = facts.LeavesUnverified()
-	}
-	return Decision{v, found.Success}
+	// This matters after a success too, because it isn't stored unless the change is durable.
+	h.isUnverified = facts.LeavesUnverified()
+	return Decision{verdict.AfterFailure(facts), found.Success}
 }
 
 // ShowsSuccess reports whether a subrequest confirms the change that the handler reported in a. h

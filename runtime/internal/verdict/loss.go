@@ -315,8 +315,8 @@ func AfterFailure(f FailureFacts) Verdict {
 	return Verdict{Action: Keep, Reason: "no-refusal"}
 }
 
-// LeavesUnverified reports whether the retry of an attempt with the verdict Keep or StateUnknown
-// must distrust an unchanged catalog; see Evidence.Unverified.
+// LeavesUnverified reports whether the retry of an attempt without a stored outcome must distrust
+// an unchanged catalog; see Evidence.Unverified.
 func (f FailureFacts) LeavesUnverified() bool {
 	switch {
 	// A commit stays visible in the table's history, unless it has yet to be applied.
