@@ -92,7 +92,7 @@ func (c *Commit) check(t *table) Result {
 			return Result{KeepFiles: true, Partial: true}
 		}
 		return Result{State: Applied, KeepFiles: true}
-	case c.creates, c.assertedUUID != "" && !strings.EqualFold(c.assertedUUID, t.UUID):
+	case c.assertedUUID != "" && !strings.EqualFold(c.assertedUUID, t.UUID):
 		return Result{} // the commit's table may have been renamed
 	}
 	return c.checkAbsent(t)

@@ -93,6 +93,11 @@ func TestCheck(t *testing.T) {
 			metadata: table(1, first),
 			want:     applied,
 		},
+		"created without a UUID, and the snapshot has expired": {
+			commit:   commitOf(assertCreate, addSnapshot(10, -1, 1)),
+			metadata: table(3, snapshot(30, 20, 3)),
+			want:     mayBeUsed,
+		},
 		"no UUID, created by another": {
 			commit:   commitOf(assertCreate, addSnapshot(11, -1, 1)),
 			metadata: table(1, first),
