@@ -66,6 +66,7 @@ func (x *exchange) admission(ctx context.Context) admission.Request {
 		Prober:                   x.subrequests(),
 		MayPrecedeAuthentication: x.mayPrecedeAuthentication(),
 		NeedsBody:                x.traits.NeedsRequestBody,
+		SuccessStatus:            x.state.op.Status,
 		IsUnchecked:              x.withheldLimit > 0,
 		IsInTransaction:          isInTransaction(ctx),
 		IsTakenOver:              x.state.takenOver,

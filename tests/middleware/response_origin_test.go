@@ -91,3 +91,26 @@ func TestDropWithPrincipalLoadsTableDespiteSingleUseTokens(t *testing.T) {
 		}
 	})
 }
+
+// An operation without a rule may succeed with a redirect, so the status alone proves nothing.
+func TestLoginRedirectIsNotStoredAsSuccess(t *testing.T) {
+	t.Parallel()
+	for _, mode := range []runtime.Mode{runtime.ModeTwoPhase, runtime.ModeTransactional} {
+		t.Run(string(mode), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				login := checkWith(func(r *http.Request) int {
+					if r.Header.Get("Authorization") == "expired" {
+						return http.StatusFound
+					}
+					return 0
+				})
+				operations := append(runtime.IcebergOperations(), keyed("POST", "/v1/compact", 204, nil))
+				guard := newGuard(t, runtime.Config{Mode: mode})
+				server := runtime.Protect(login(muxOf(statusHandler(204))), guard, operations...)
+				key := newKey()
+				wantResponse(t, send(server, "POST /v1/compact", key, "Authorization", "expired"), 302, "", false)
+				wantResponse(t, send(server, "POST /v1/compact", key, "Authorization", "valid"), 204, "", false)
+			})
+		})
+	}
+}

@@ -32,6 +32,8 @@ type Request struct {
 	MayPrecedeAuthentication bool
 	// NeedsBody is true if the handler can't change anything without reading the body.
 	NeedsBody bool
+	// SuccessStatus is the status that the operation declares, or zero.
+	SuccessStatus int
 	// IsUnchecked is true for a compressed body from a caller that the server has neither accepted
 	// nor rejected.
 	IsUnchecked bool
@@ -163,7 +165,11 @@ func (r Request) originOfRedirect(a Response) Origin {
 	if r.Caller.IsAccepted() && a.HasReadBody {
 		return FromHandler
 	}
-	if !r.IsInTransaction && r.Prober.Probe().RefusesCaller() {
+	// A subrequest may wait for the transaction's connection, so don't delay a likely success.
+	if r.IsInTransaction && (a.HasReadBody || a.Status == r.SuccessStatus) {
+		return FromHandler
+	}
+	if r.Prober.Probe().RefusesCaller() {
 		return PerhapsFromMiddleware
 	}
 	return FromHandler

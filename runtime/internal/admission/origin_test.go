@@ -69,6 +69,18 @@ func TestRejectionInTransactionSkipsProbe(t *testing.T) {
 	equal(t, "a bare 404", r.Classify(admission.Response{Status: 404}).Origin, admission.FromAuthentication)
 }
 
+func TestLikelySuccessInTransactionSkipsProbe(t *testing.T) {
+	r := newRequest(nil)
+	r.IsInTransaction = true
+	r.SuccessStatus = 303
+	for name, response := range map[string]admission.Response{
+		"the declared redirect":              {Status: 303, Succeeded: true},
+		"a redirect after the body was read": {Status: 302, Succeeded: true, HasReadBody: true},
+	} {
+		equal(t, name, r.Classify(response).Origin, admission.FromHandler)
+	}
+}
+
 func TestClassify401AfterAcceptedSubrequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for isUsedUp, probe := range map[bool]subrequest.Response{true: unauthenticated, false: allowed} {
