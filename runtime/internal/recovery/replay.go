@@ -102,7 +102,12 @@ func (r *Recovery) loadForReplay(path string, isIncomplete bool, isFirstCaller f
 	if !isIncomplete && isFirstCaller(found) {
 		return found
 	}
+	return r.loadThroughMiddleware(path, found, isFirstCaller(found))
+}
 
+// loadThroughMiddleware repeats the load that returned found, this time from the server's entry
+// point. It returns found unless the middleware may have denied the caller.
+func (r *Recovery) loadThroughMiddleware(path string, found subrequest.Response, isFirstCaller bool) subrequest.Response {
 	outermost := entry.PointAt(r.Subrequests.Entered())
 	if entry.HTTPServerOf(r.HTTP) == nil {
 		outermost = r.Position.Entry
@@ -111,9 +116,14 @@ func (r *Recovery) loadForReplay(path string, isIncomplete bool, isFirstCaller f
 	// The retry may have exhausted the caller's quota, and this middleware has just allowed the
 	// same caller to make the creation request.
 	isThrottled := outer.IsStopped && outer.Status == http.StatusTooManyRequests
-	if isThrottled && isFirstCaller(found) {
+	if isThrottled && isFirstCaller {
 		return found
 	}
+	// The object exists, so the middleware may be hiding it from this caller.
+	if outer.Status == http.StatusNotFound && !isFirstCaller {
+		return outer
+	}
+	// A 401 proves nothing, because the retry may have consumed a single-use token.
 	isForbidden := outer.Result == verdict.ReadDenied && outer.Status == http.StatusForbidden
 	if isForbidden || outer.LeavesRightUnknown() {
 		return outer
@@ -132,7 +142,9 @@ func (r *Recovery) mayHaveSkippedAuthorization() bool {
 	p := r.Position
 	hasEnteredAtRouter := p.Entry != nil && p.Entry.Server != nil && entry.HTTPServerOf(r.HTTP) != nil
 	hasSkipped := p.Inner != nil || hasEnteredAtRouter
-	return hasSkipped && len(r.Caller.Credentials()) > 0
+	// Authentication may have removed the token, and would then reject the load for lacking it.
+	mayLackToken := identity.Principal(r.HTTP.Context()) != "" && len(r.Caller.Credentials()) == 0
+	return hasSkipped && !mayLackToken
 }
 
 // isAuthorized reports whether Config.Authorize replaces the subrequest before a replay.
