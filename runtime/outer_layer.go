@@ -57,7 +57,7 @@ func (g *Guard) serveOuterLayer(
 		return false
 	}
 
-	isGuarded := entryPoint.IsClaimed()
+	isGuarded := entryPoint.MayHaveReachedGuard()
 	if next := outer.finish(); next != nil {
 		clear(w.Header())
 		maps.Copy(w.Header(), outer.pending.header)

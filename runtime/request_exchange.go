@@ -58,6 +58,11 @@ func (g *Guard) newExchange(w http.ResponseWriter, r *http.Request, state *reque
 	x.caller = admission.Caller{Recent: g.callers, Schemes: fieldsOf(state.op.Credentials), RequiresAuth: state.op.RequiresAuth}
 	x.setRequest(r)
 
+	// Middleware may send a read with a mutation's context, and the mutation still needs its point.
+	if x.entryPoint != nil && !state.op.isMutation() {
+		x.entryPoint.NoteRead()
+		x.entryPoint = nil
+	}
 	if response := pendingResponseOf(r.Context()); response != nil && response.entryPoint == x.entryPoint && response.guard == g {
 		x.progress.join(response)
 		x.sender.Resume(response.previous.postponed)

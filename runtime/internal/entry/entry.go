@@ -23,7 +23,7 @@ type Point struct {
 	// Inner is the position of the router's layer, if that layer left the request to a later one.
 	Inner atomic.Pointer[Point]
 
-	claimed, counted atomic.Bool
+	claimed, hasServedRead, counted atomic.Bool
 }
 
 type pointKey struct{}
@@ -67,6 +67,13 @@ func (p *Point) Claim() { p.claimed.Store(true) }
 
 // IsClaimed reports whether Claim was called.
 func (p *Point) IsClaimed() bool { return p.claimed.Load() }
+
+// NoteRead records that the guard served a read with the point's context.
+func (p *Point) NoteRead() { p.hasServedRead.Store(true) }
+
+// MayHaveReachedGuard is like IsClaimed, but allows for middleware that turns the request into a
+// read by overriding its method.
+func (p *Point) MayHaveReachedGuard() bool { return p.IsClaimed() || p.hasServedRead.Load() }
 
 // CountOnce returns true on the first call only. Several layers of the guard may respond to a
 // request, but only one may count it.
