@@ -115,11 +115,11 @@ func (p *pendingResponse) fail(err error) {
 }
 
 // accept keeps x until the outer layer calls end. It returns false if middleware has already
-// responded.
+// responded, or if another run of the request overlapped this one and is waiting.
 func (p *pendingResponse) accept(x *exchange) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.state != holding {
+	if p.state != holding || p.waiting != nil {
 		return false
 	}
 	p.waiting = x
@@ -148,8 +148,8 @@ func (p *pendingResponse) end(response *attempt) nextStep {
 }
 
 // endRolledBack finishes the waiting exchange as rolled back, because middleware is rerunning the
-// request. It returns false if no exchange is waiting.
-func (p *pendingResponse) endRolledBack() bool {
+// request. It does nothing if no exchange is waiting.
+func (p *pendingResponse) endRolledBack() {
 	p.mu.Lock()
 	waiting := p.waiting
 	p.waiting = nil
@@ -157,11 +157,10 @@ func (p *pendingResponse) endRolledBack() bool {
 	p.mu.Unlock()
 
 	if waiting == nil {
-		return false
+		return
 	}
 	response := &attempt{status: http.StatusInternalServerError, header: http.Header{}}
 	waiting.finish(&middlewareResult{response: response, err: errMiddlewareRepeats})
-	return true
 }
 
 // isFor reports whether r is the request that p belongs to, rather than a nested one sent by a

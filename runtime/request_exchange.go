@@ -89,7 +89,7 @@ func (g *Guard) serveOperation(w http.ResponseWriter, r *http.Request, state *re
 }
 
 // replaceRolledBack handles middleware that reruns its transaction, for example after a
-// serialization failure. It finishes the earlier exchange, which still holds the key, and attaches
+// serialization failure. It finishes the earlier exchange if it still holds the key, and attaches
 // this one to the outer layer in its place.
 func (x *exchange) replaceRolledBack() {
 	if x.progress.stage != subrequest.NoOuterLayer { // this is the pass's first exchange
@@ -99,10 +99,9 @@ func (x *exchange) replaceRolledBack() {
 	if response == nil || response.guard != x.g || !response.isFor(x.r) {
 		return
 	}
-	if hasEnded := response.endRolledBack(); hasEnded {
-		x.progress.join(response)
-		x.entryPoint = response.entryPoint
-	}
+	response.endRolledBack()
+	x.progress.join(response)
+	x.entryPoint = response.entryPoint
 }
 
 func (x *exchange) serve() (err error) {

@@ -1,6 +1,8 @@
 package middleware
 
 import (
+	"context"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"sync/atomic"
@@ -8,6 +10,7 @@ import (
 	"testing/synctest"
 
 	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/store"
 )
 
 // This file covers what middleware before the guard can do around a successful handler.
@@ -106,6 +109,38 @@ func TestClientGetsNoSuccessAfterMiddlewareRollsBack(t *testing.T) {
 			})
 		})
 	}
+}
+
+// recoveringStore fails its first reservation.
+type recoveringStore struct {
+	store.Store
+	hasFailed atomic.Bool
+}
+
+func (s *recoveringStore) Reserve(ctx context.Context, claim store.Claim) (store.Reservation, error) {
+	if !s.hasFailed.Swap(true) {
+		return store.Reservation{}, io.ErrClosedPipe
+	}
+	return s.Store.Reserve(ctx, claim)
+}
+
+// The middleware reruns the request after the guard's 503, and then fails to commit.
+func TestRolledBackRerunAfterStoreErrorIsNotReplayed(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		guard := guardOn(t, &recoveringStore{Store: newRecords(t)}, runtime.Config{})
+		server := jobServer(guard, http.StatusCreated, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+			serve(next, r)
+			wantResponse(t, serve(next, r), 201, "", false)
+			w.WriteHeader(http.StatusInternalServerError)
+		})
+		key := newKey()
+		serve(server, newRequest(startJob, key, nil))
+
+		if got := serve(server, newRequest(startJob, key, nil)); got.Header().Get("Idempotency-Replayed") != "" {
+			t.Errorf("retry replayed %d, want no replay", got.Code)
+		}
+	})
 }
 
 // The loads don't show the commit, but they may be stale.
