@@ -212,7 +212,8 @@ func (w *outerWriter) Write(p []byte) (int, error) {
 }
 
 func (w *outerWriter) WriteHeader(status int) {
-	if httpmsg.IsSuccess(w.response.status) && status >= http.StatusBadRequest {
+	mayBeSuccess := httpmsg.IsSuccess(w.response.status) || httpmsg.IsRedirect(w.response.status)
+	if mayBeSuccess && status >= http.StatusBadRequest {
 		w.pending.fail(fmt.Errorf("middleware wrote status %d after a successful response", status))
 	}
 	w.start(status)

@@ -241,7 +241,8 @@ func (p *pendingAttempt) failureAfterSuccess(result *middlewareResult) *attempt 
 	// Any rejection other than a conflict would make the client delete the files of a commit that
 	// may have been applied.
 	isHarmfulRejection := x.state.op.StateUnknown && failed.looksLikeFailure() && failed.status != http.StatusConflict
-	if isHarmfulRejection || httpmsg.IsSuccess(failed.status) {
+	looksLikeSuccess := httpmsg.IsSuccess(failed.status) || failed.status == p.attempt.status
+	if isHarmfulRejection || looksLikeSuccess {
 		return x.unconfirmedSuccess(result.err)
 	}
 	failed.estimateOverrun(time.Since(x.startedAt), x.g.cfg.ExecutionTimeout)

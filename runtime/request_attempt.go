@@ -212,7 +212,7 @@ func (x *exchange) runHandler(ctx context.Context, h Handler) *attempt {
 	}
 	x.setHandlerError(a.state.cause)
 
-	if a.failsAfterSuccess() {
+	if x.failsAfterSuccess(a) {
 		return x.unconfirmedSuccess(a.state.cause)
 	}
 	if wrapsServer && !a.asksForRetry() {

@@ -111,6 +111,37 @@ func TestClientGetsNoSuccessAfterMiddlewareRollsBack(t *testing.T) {
 	}
 }
 
+// A custom operation succeeds with a redirect, and then the middleware fails to commit.
+func TestRolledBackRedirectIsNotStored(t *testing.T) {
+	t.Parallel()
+	for name, build := range map[string]func(*runtime.Guard) http.Handler{
+		"middleware before the guard writes an error": func(guard *runtime.Guard) http.Handler {
+			return jobServer(guard, 303, replaceStatus(303, 500))
+		},
+		"middleware behind the guard writes an error": func(guard *runtime.Guard) http.Handler {
+			return runtime.Protect(muxOf(replaceStatus(303, 500).onFirstMutation(&stubCatalog{})), guard, jobOperation)
+		},
+		"middleware behind the guard returns an error": func(guard *runtime.Guard) http.Handler {
+			fail := interceptor(func(w http.ResponseWriter, r *http.Request, _ http.Handler) {
+				w.WriteHeader(http.StatusSeeOther)
+				runtime.RecordError(r.Context(), io.ErrClosedPipe)
+			})
+			return runtime.Protect(muxOf(fail.onFirstMutation(&stubCatalog{})), guard, keyed("POST", "/v1/jobs", 303, nil))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				server := build(guardOn(t, newRecords(t), runtime.Config{}))
+				key := newKey()
+				wantError(t, send(server, startJob, key), 500, runtime.TypeStateUnknown)
+				if got := send(server, startJob, key); got.Header().Get("Idempotency-Replayed") != "" {
+					t.Errorf("retry replayed %d, want no replay", got.Code)
+				}
+			})
+		})
+	}
+}
+
 // recoveringStore fails its first reservation.
 type recoveringStore struct {
 	store.Store
