@@ -142,6 +142,14 @@ func TestResponseIsAttributedToHandler(t *testing.T) {
 			response: admission.Response{Status: 400, HasReadBody: true},
 			probe:    allowed,
 		},
+		"a rejection of a known caller's drop in a transaction": {
+			given: func(r *admission.Request) {
+				acceptedCaller(r)
+				inTransaction(r)
+			},
+			response: admission.Response{Status: 400},
+			probe:    allowed,
+		},
 		"a rejection of the body where reads are public": {
 			given:    publicReads,
 			response: admission.Response{Status: 400, HasReadBody: true},
