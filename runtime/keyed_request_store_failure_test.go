@@ -295,9 +295,11 @@ func (resultlessStore) Transact(context.Context, store.Claim, store.Mutation) (*
 func TestStoreWithoutResultIsUnavailable(t *testing.T) {
 	t.Parallel()
 	for _, mode := range modes {
-		synctest.Test(t, func(t *testing.T) {
-			server := newServerWithStore(t, resultlessStore{newMemory(t)}, respondWith(200, "{}"), withMode(mode))
-			server.send(request{key: newKey()}).wantError(503, "ServiceUnavailableException")
+		t.Run(string(mode), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				server := newServerWithStore(t, resultlessStore{newMemory(t)}, respondWith(200, "{}"), withMode(mode))
+				server.send(request{key: newKey()}).wantError(503, "ServiceUnavailableException")
+			})
 		})
 	}
 }

@@ -80,8 +80,8 @@ func TestMiddlewareCannotDeclareFailedAttemptUnapplied(t *testing.T) {
 			return mappingServer(guard, http.StatusServiceUnavailable, loseConnection)
 		},
 		"a 500 becomes 400": func(guard *runtime.Guard) http.Handler {
-			fail := checkWith(func(*http.Request) int { return http.StatusInternalServerError })
-			return aroundMux(guard, replaceStatus(http.StatusBadRequest).onFirstMutation, fail(nil))
+			fail := statusHandler(http.StatusInternalServerError)
+			return aroundMux(guard, replaceStatus(http.StatusBadRequest).onFirstMutation, fail)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -232,16 +232,18 @@ func TestLargeBodyOfRejectedCallerIsNotRead(t *testing.T) {
 			want:    401,
 		},
 	} {
-		synctest.Test(t, func(t *testing.T) {
-			server := runtime.Protect(muxOf(c.server), newGuard(t, runtime.Config{Mode: c.mode}))
-			body := bytes.NewReader(large)
-			r := newRequest(c.request, newKey(), nil)
-			r.Body = io.NopCloser(body)
-			r.ContentLength = -1
-			got := serve(server, r)
-			if read := len(large) - body.Len(); got.Code != c.want || read > 16<<10 {
-				t.Errorf("%s: got %d after reading %d bytes, want %d after at most 16 KiB", name, got.Code, read, c.want)
-			}
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				server := runtime.Protect(muxOf(c.server), newGuard(t, runtime.Config{Mode: c.mode}))
+				body := bytes.NewReader(large)
+				r := newRequest(c.request, newKey(), nil)
+				r.Body = io.NopCloser(body)
+				r.ContentLength = -1
+				got := serve(server, r)
+				if read := len(large) - body.Len(); got.Code != c.want || read > 16<<10 {
+					t.Errorf("got %d after reading %d bytes, want %d after at most 16 KiB", got.Code, read, c.want)
+				}
+			})
 		})
 	}
 }
@@ -267,28 +269,30 @@ func TestLargeRequestReachesHandler(t *testing.T) {
 		"an operation without keys":         {request: metrics, listStatus: 401, wantRuns: 1},
 		"an operation without a rule":       {request: "POST /v1/compact", listStatus: 403, wantRuns: 1},
 	} {
-		synctest.Test(t, func(t *testing.T) {
-			runs := 0
-			build := guardPositions[cmp.Or(c.position, "Protect")]
-			guard := guardOn(t, newRecords(t), runtime.Config{})
-			server := build(guard, operations, func(w http.ResponseWriter, r *http.Request) {
-				if r.Method == http.MethodGet {
-					w.WriteHeader(c.listStatus)
-				} else {
-					runs++
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				runs := 0
+				build := guardPositions[cmp.Or(c.position, "Protect")]
+				guard := guardOn(t, newRecords(t), runtime.Config{})
+				server := build(guard, operations, func(w http.ResponseWriter, r *http.Request) {
+					if r.Method == http.MethodGet {
+						w.WriteHeader(c.listStatus)
+					} else {
+						runs++
+					}
+					new(stubCatalog).ServeHTTP(w, r)
+				})
+				request := cmp.Or(c.request, "POST /v1/p/tables/rename")
+				if c.isKnown {
+					send(server, request, newKey())
+					runs = 0
 				}
-				new(stubCatalog).ServeHTTP(w, r)
-			})
-			request := cmp.Or(c.request, "POST /v1/p/tables/rename")
-			if c.isKnown {
-				send(server, request, newKey())
-				runs = 0
-			}
 
-			got := serve(server, newRequest(request, newKey(), paddedBody(20<<10), "Authorization", c.token))
-			if got.Code != 200 || runs != c.wantRuns {
-				t.Errorf("%s: got %d after %d runs, want 200 after %d", name, got.Code, runs, c.wantRuns)
-			}
+				got := serve(server, newRequest(request, newKey(), paddedBody(20<<10), "Authorization", c.token))
+				if got.Code != 200 || runs != c.wantRuns {
+					t.Errorf("got %d after %d runs, want 200 after %d", got.Code, runs, c.wantRuns)
+				}
+			})
 		})
 	}
 }

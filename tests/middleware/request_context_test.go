@@ -23,16 +23,18 @@ func TestGuardPromisesLoadsOnlyForTransactions(t *testing.T) {
 		"a single commit":                   {request: updateTable, pattern: "/"},
 		"an operation without a rule":       {request: "POST /v1/oauth/tokens", pattern: "/"},
 	} {
-		synctest.Test(t, func(t *testing.T) {
-			catalog := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				if got := iceberg.GuardLoadsTables(r.Context()); got != c.want {
-					t.Errorf("%s: GuardLoadsTables = %t, want %t", name, got, c.want)
-				}
-				w.WriteHeader(http.StatusNoContent)
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				catalog := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+					if got := iceberg.GuardLoadsTables(r.Context()); got != c.want {
+						t.Errorf("GuardLoadsTables = %t, want %t", got, c.want)
+					}
+					w.WriteHeader(http.StatusNoContent)
+				})
+				mux := http.NewServeMux()
+				mux.Handle(c.pattern, runtime.Protect(muxOf(catalog), guardOn(t, newRecords(t), runtime.Config{})))
+				wantResponse(t, send(mux, c.request, ""), 204, "", false)
 			})
-			mux := http.NewServeMux()
-			mux.Handle(c.pattern, runtime.Protect(muxOf(catalog), guardOn(t, newRecords(t), runtime.Config{})))
-			wantResponse(t, send(mux, c.request, ""), 204, "", false)
 		})
 	}
 }

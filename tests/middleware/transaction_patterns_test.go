@@ -30,13 +30,13 @@ func TestPanicReachesMiddleware(t *testing.T) {
 	t.Parallel()
 	errHalfway := errors.New("failed halfway")
 	for name, test := range map[string]struct {
-		key       string
+		hasKey    bool
 		value     error
 		wantAbort bool // net/http must get the panic, so that it closes the connection
 	}{
-		"a keyed commit panics":   {key: newKey(), value: errHalfway},
+		"a keyed commit panics":   {hasKey: true, value: errHalfway},
 		"a keyless commit panics": {value: errHalfway},
-		"a keyed commit aborts":   {key: newKey(), value: http.ErrAbortHandler, wantAbort: true},
+		"a keyed commit aborts":   {hasKey: true, value: http.ErrAbortHandler, wantAbort: true},
 		"a keyless commit aborts": {value: http.ErrAbortHandler, wantAbort: true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -45,9 +45,13 @@ func TestPanicReachesMiddleware(t *testing.T) {
 				guard := guardOn(t, newRecords(t), runtime.Config{})
 				build := transactingHTTP(false, respondWith(500))
 				server := withBody(build(guard, catalog), firstAppend)
+				key := ""
+				if test.hasKey {
+					key = newKey()
+				}
 
 				var response *httptest.ResponseRecorder
-				escaped := panicOf(func() { response = send(server, updateTable, test.key) })
+				escaped := panicOf(func() { response = send(server, updateTable, key) })
 
 				if catalog.runs != 1 || catalog.commits != 0 {
 					t.Errorf("got %d runs and %d commits, want 1 run and no commit", catalog.runs, catalog.commits)

@@ -9,13 +9,6 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
-// actionAfterLoss returns what the guard does with r, the retry of a lost attempt.
-func actionAfterLoss(r *recovery.Recovery, h *recovery.History) verdict.Action {
-	facts := r.LossFacts(h, false)
-	facts.Evidence = r.FindLostAttempt(h).Evidence
-	return verdict.AfterLoss(facts).Action
-}
-
 func TestCatalogDecidesRetryAfterCrash(t *testing.T) {
 	for name, test := range map[string]struct {
 		operation, body string
@@ -53,7 +46,7 @@ func TestCatalogDecidesRetryAfterCrash(t *testing.T) {
 			first := &recovery.History{Key: "key"}
 			c.receive(test.operation, test.body).TakePreImage(first, true)
 			maps.Copy(c.tables, test.changed)
-			equal(t, "action", actionAfterLoss(c.receive(test.operation, test.body), retryOf(first, lease)), test.want)
+			equal(t, "action", decideRerun(c.receive(test.operation, test.body), retryOf(first, lease)), test.want)
 		})
 	}
 }
@@ -73,13 +66,13 @@ func TestUnchangedCatalogDecidesRetryAfterError(t *testing.T) {
 			r.TakePreImage(first, true)
 			c.status = 0
 			r.Verify(first, recovery.Attempt{Status: 500, MayBeApplied: true}, true)
-			equal(t, "action", actionAfterLoss(c.receive("renameTable", rename), retryOf(first, 0)), test.want)
+			equal(t, "action", decideRerun(c.receive("renameTable", rename), retryOf(first, 0)), test.want)
 		})
 	}
 	withCatalog(t, "a drop whose store lost the pre-image", func(t *testing.T, c *catalog) {
 		c.tables["/namespaces/n"] = `{"namespace":["n"]}`
 		retry := retryOf(&recovery.History{Key: "key"}, 0)
-		equal(t, "action", actionAfterLoss(c.receive("dropNamespace", ""), retry), verdict.StateUnknown)
+		equal(t, "action", decideRerun(c.receive("dropNamespace", ""), retry), verdict.StateUnknown)
 	})
 	withCatalog(t, "a property commit whose handler may still run", func(t *testing.T, c *catalog) {
 		first := &recovery.History{Key: "key"}
@@ -87,7 +80,7 @@ func TestUnchangedCatalogDecidesRetryAfterError(t *testing.T) {
 		r.Settings.ConsistentReads = true
 		r.TakePreImage(first, true)
 		r.Verify(first, recovery.Attempt{Status: 503, MayBeApplied: true, MayStillRun: true}, true)
-		equal(t, "action", actionAfterLoss(r, retryOf(first, 0)), verdict.StateUnknown)
+		equal(t, "action", decideRerun(r, retryOf(first, 0)), verdict.StateUnknown)
 	})
 }
 
@@ -130,7 +123,7 @@ func TestLostRegistrationIsConfirmedByMetadataLocation(t *testing.T) {
 			r.HTTP.Header.Set(subrequest.DelegationHeader, test.delegation)
 			r.TakePreImage(first, true)
 			c.tables[table] = tableAt(test.uuid, 1)
-			equal(t, "action", actionAfterLoss(r, retryOf(first, lease)), test.want)
+			equal(t, "action", decideRerun(r, retryOf(first, lease)), test.want)
 		})
 	}
 }

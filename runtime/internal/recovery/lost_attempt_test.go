@@ -109,7 +109,7 @@ func TestPreImageIsLoadedOnlyIfNeeded(t *testing.T) {
 		operation, body string
 		wantLoads       int
 	}{
-		"a commit":   {operation: "updateTable", body: propertyCommit},
+		"a commit":   {operation: "updateTable", body: ownerCommit},
 		"a creation": {operation: "createTable", body: `{"name":"t"}`},
 		"a drop":     {operation: "dropTable", wantLoads: 1},
 	} {

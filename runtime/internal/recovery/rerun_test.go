@@ -137,19 +137,18 @@ func TestRerunOfDrop(t *testing.T) {
 }
 
 func TestRerunOfCreation(t *testing.T) {
-	const createAsSelect = `{"requirements":[{"type":"assert-create"}],"updates":[{"action":"assign-uuid","uuid":"a"}]}`
 	updateTable := iceberg.ByID("updateTable")
 	for name, test := range map[string]rerunCase{
 		"the table is missing right after the attempt": {
-			op: updateTable, body: createAsSelect, attempt: quickFailure,
+			op: updateTable, body: stagedTableCommit, attempt: quickFailure,
 			loads: [3]loadResult{noObject, noObject, noObject}, want: verdict.Run,
 		},
 		"the table is renamed after a failed load": {
-			op: updateTable, body: createAsSelect, attempt: quickFailure,
+			op: updateTable, body: stagedTableCommit, attempt: quickFailure,
 			loads: [3]loadResult{noObject, loadFails, noObject}, want: verdict.StateUnknown,
 		},
 		"the table is renamed during a slow attempt": {
-			op: updateTable, body: createAsSelect, attempt: slowFailure,
+			op: updateTable, body: stagedTableCommit, attempt: slowFailure,
 			loads: [3]loadResult{noObject, noObject, noObject}, want: verdict.StateUnknown,
 		},
 		"the table is renamed after a 408": {
@@ -161,12 +160,8 @@ func TestRerunOfCreation(t *testing.T) {
 	}
 }
 
-const (
-	// unboundAppend has no requirements and no parent snapshot, so any table would accept it.
-	unboundAppend  = `{"updates":[{"action":"add-snapshot","snapshot":{"snapshot-id":2,"sequence-number":2}}]}`
-	propertyCommit = `{"requirements":[{"type":"assert-table-uuid","uuid":"a"}],
-		"updates":[{"action":"set-properties","updates":{"k":"v"}}]}`
-)
+// unboundAppend has no requirements and no parent snapshot, so any table would accept it.
+const unboundAppend = `{"updates":[{"action":"add-snapshot","snapshot":{"snapshot-id":2,"sequence-number":2}}]}`
 
 func TestRerunOfCommit(t *testing.T) {
 	updateTable := iceberg.ByID("updateTable")
@@ -187,7 +182,7 @@ func TestRerunOfCommit(t *testing.T) {
 			loads: [3]loadResult{oldTable, oldTable, oldTable}, want: verdict.Run,
 		},
 		"a property update may still be running": {
-			op: updateTable, body: propertyCommit, consistentReads: true,
+			op: updateTable, body: ownerCommit, consistentReads: true,
 			attempt: recovery.Attempt{Status: 503, MayBeApplied: true, MayStillRun: true},
 			loads:   [3]loadResult{oldTable, oldTable, oldTable}, want: verdict.StateUnknown,
 		},
