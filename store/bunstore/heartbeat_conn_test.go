@@ -11,6 +11,7 @@ import (
 	"github.com/uptrace/bun"
 	"github.com/uptrace/bun/dialect/sqlitedialect"
 
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/store"
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
@@ -99,6 +100,42 @@ func TestRenewalsKeepConnectionAfterLockConflict(t *testing.T) {
 			}
 		}
 	})
+}
+
+// While an abandoned statement is running, each write first checks for a missing standby. If that
+// check waited for the exhausted pool, the lease of a running handler would expire.
+func TestRenewalBypassesPoolAfterAbandonedStatement(t *testing.T) {
+	t.Parallel()
+	admin, dsn := databases[1].openMigrated(t)
+	s := applicationMySQL().open(t, dsn)
+	s.Base().SetMaxOpenConns(3)
+	running := reserveFor(t, s, time.Minute)
+	blocked := reserveFor(t, s, time.Minute)
+	lock, err := admin.Base().BeginTx(t.Context(), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer lock.Rollback()
+	mustExec(t, lock, "DELETE FROM iceberg_idempotency_key_meta WHERE idempotency_key = ?", blocked.Key)
+
+	releaseCtx, abandon := context.WithCancel(t.Context())
+	defer abandon()
+	released := make(chan error, 1)
+	go func() { released <- s.Release(releaseCtx, blocked.Key, blocked.Token) }()
+	testkit.Wait(t, "the blocked statement", func() bool {
+		return countOf(t, admin, "information_schema.processlist WHERE db = DATABASE() AND info LIKE 'DELETE%'") > 0
+	})
+	abandon()
+	<-released
+	release := exhaust(t, s.Base())
+	defer release()
+	testkit.Wait(t, "a full pool", func() bool { return s.Base().Stats().InUse == 3 })
+
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	defer cancel()
+	if err := s.Renew(ctx, running.Key, running.Token, running.Lease); err != nil {
+		t.Errorf("Renew() = %v, want nil", err)
+	}
 }
 
 func TestCloseDuringReserveReturnsConnection(t *testing.T) {

@@ -93,7 +93,8 @@ func (w finalStatusWriter) WriteHeader(status int) {
 func TestClientGetsNoSuccessAfterMiddlewareRollsBack(t *testing.T) {
 	t.Parallel()
 	for name, rollBack := range map[string]interceptor{
-		"it writes nothing": replaceStatus(),
+		"it writes nothing":                  replaceStatus(),
+		"it fails after changing the status": replaceStatus(202, 500),
 		"it fails after an informational response": func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 			w.WriteHeader(http.StatusProcessing)
 			next.ServeHTTP(w, r)
@@ -140,6 +141,20 @@ func TestRolledBackRedirectIsNotStored(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The handler sends 200 instead of the declared 201, and then middleware behind the guard fails.
+func TestErrorAfterUndeclaredSuccessIsUnknown(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		fail := interceptor(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+			next.ServeHTTP(w, r)
+			runtime.RecordError(r.Context(), io.ErrClosedPipe)
+		})
+		guard := guardOn(t, newRecords(t), runtime.Config{})
+		server := runtime.Protect(muxOf(fail.onFirstMutation(&stubCatalog{})), guard, jobOperation)
+		wantError(t, send(server, startJob, newKey()), 500, runtime.TypeStateUnknown)
+	})
 }
 
 // recoveringStore fails its first reservation.
@@ -220,6 +235,31 @@ func TestNestedRequestIsNotMistakenForRerun(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A job starts two more jobs, each with its own key.
+func TestRequestsFromHandlerAreNotMistakenForReruns(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		guard := guardOn(t, newRecords(t), runtime.Config{})
+		child := jobHandler(guard, func(w http.ResponseWriter, _ *http.Request) error {
+			w.WriteHeader(http.StatusCreated)
+			return nil
+		})
+		childKeys := []string{newKey(), newKey()}
+		parent := jobHandler(guard, func(w http.ResponseWriter, r *http.Request) error {
+			for _, key := range childKeys {
+				serve(child, newRequest(startJob, key, nil).WithContext(r.Context()))
+			}
+			w.WriteHeader(http.StatusCreated)
+			return nil
+		})
+		serve(runtime.Protect(parent, guard, jobOperation), newRequest(startJob, newKey(), nil))
+
+		for _, key := range childKeys {
+			wantResponse(t, serve(child, newRequest(startJob, key, nil)), 201, "", true)
+		}
+	})
 }
 
 func TestMirroredRequestIsStoredByMirrorsGuard(t *testing.T) {

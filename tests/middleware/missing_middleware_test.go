@@ -130,3 +130,27 @@ func TestNoReservationIfRequestEndsBeforeMiddleware(t *testing.T) {
 		}
 	}
 }
+
+// Authentication writes nothing after a disconnect, and compression middleware turns that into a
+// 200 that the guard can't decode. Protect must not move the guard ahead of authentication.
+func TestDisconnectIsNotMistakenForMissingMiddleware(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		ctx, disconnect := context.WithCancel(t.Context())
+		defer disconnect()
+		interrupt := interceptor(func(w http.ResponseWriter, _ *http.Request, _ http.Handler) {
+			disconnect()
+			w.Header().Set("Content-Encoding", "br")
+			w.Write([]byte{0x3b}) // an empty Brotli stream
+		})
+		before := func(next http.Handler) http.Handler { return interrupt.onFirstMutation(onlyAlice(401)(next)) }
+		records := &reservationCounter{Store: newRecords(t)}
+		server := aroundMux(guardOn(t, records, runtime.Config{}), before, &stubCatalog{})
+		serve(server, aliceCommits(newKey()).WithContext(ctx))
+
+		send(server, updateTable, newKey())
+		if got := records.calls.Load(); got != 0 {
+			t.Errorf("an unauthenticated request called Reserve %d times, want 0", got)
+		}
+	})
+}
