@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 
+	"github.com/onceberg/onceberg/internal/database/rollback"
 	"github.com/onceberg/onceberg/runtime/internal/admission"
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
@@ -66,9 +67,9 @@ func (x *exchange) admission(ctx context.Context) admission.Request {
 		Prober:                   x.subrequests(),
 		MayPrecedeAuthentication: x.mayPrecedeAuthentication(),
 		NeedsBody:                x.traits.NeedsRequestBody,
-		SuccessStatus:            x.state.op.Status,
 		IsUnchecked:              x.withheldLimit > 0,
 		IsInTransaction:          isInTransaction(ctx),
+		IsTransactionUnused:      rollback.IsUnused(ctx),
 		IsTakenOver:              x.state.takenOver,
 	}
 }

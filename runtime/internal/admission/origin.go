@@ -32,14 +32,14 @@ type Request struct {
 	MayPrecedeAuthentication bool
 	// NeedsBody is true if the handler can't change anything without reading the body.
 	NeedsBody bool
-	// SuccessStatus is the status that the operation declares, or zero.
-	SuccessStatus int
 	// IsUnchecked is true for a compressed body from a caller that the server has neither accepted
 	// nor rejected.
 	IsUnchecked bool
 	// IsInTransaction is true if a subrequest might wait for the connection held by the request's
 	// own transaction.
 	IsInTransaction bool
+	// IsTransactionUnused is true if rolling that transaction back would undo nothing.
+	IsTransactionUnused bool
 	// IsTakenOver is true if an earlier attempt may have been applied.
 	IsTakenOver bool
 }
@@ -165,11 +165,12 @@ func (r Request) originOfRedirect(a Response) Origin {
 	if r.Caller.IsAccepted() && a.HasReadBody {
 		return FromHandler
 	}
-	// A subrequest may wait for the transaction's connection, so don't delay a likely success.
-	if r.IsInTransaction && (a.HasReadBody || a.Status == r.SuccessStatus) {
+	// The client gets the redirect either way, so a mistaken rollback would silently lose a change.
+	if r.IsInTransaction && !r.IsTransactionUnused {
 		return FromHandler
 	}
-	if r.Prober.Probe().RefusesCaller() {
+	// Authentication that redirects would do so again. A 401 may only mean that the token is used up.
+	if found := r.Prober.Probe(); found.RefusesCaller() && !httpmsg.IsUnauthenticated(found.Status) {
 		return PerhapsFromMiddleware
 	}
 	return FromHandler

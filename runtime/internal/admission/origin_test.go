@@ -24,6 +24,7 @@ var (
 	allowed         = subrequest.Response{Result: verdict.ReadFound, Status: 200}
 	unauthenticated = subrequest.Response{Result: verdict.ReadDenied, Status: 401}
 	forbidden       = subrequest.Response{Result: verdict.ReadDenied, Status: 403}
+	redirected      = subrequest.Response{Status: 302, IsInconclusive: true}
 	timedOut        = subrequest.Response{Result: verdict.ReadFailed, HasTimedOut: true}
 
 	htmlHeader = http.Header{"Content-Type": {"text/html"}}
@@ -49,7 +50,7 @@ func TestClassifyResponseOrigin(t *testing.T) {
 		"403 for the request": {admission.Response{Status: 403}, allowed, admission.FromHandler, false},
 		"403 for the caller":  {admission.Response{Status: 403}, forbidden, admission.FromAuthentication, false},
 		"403 after the body":  {admission.Response{Status: 403, HasReadBody: true}, forbidden, admission.PerhapsFromMiddleware, false},
-		"redirect to a login": {admission.Response{Status: 302, Succeeded: true}, unauthenticated, admission.PerhapsFromMiddleware, false},
+		"redirect to a login": {admission.Response{Status: 302, Succeeded: true}, redirected, admission.PerhapsFromMiddleware, false},
 		"login page":          {page, unauthenticated, admission.FromAuthentication, false},
 		"handler's page":      {page, allowed, admission.FromHandler, true},
 	} {
@@ -67,18 +68,6 @@ func TestRejectionInTransactionSkipsProbe(t *testing.T) {
 	missing := admission.Response{Status: 404, Body: []byte(`{"error":{"type":"NoSuchTableException"}}`)}
 	equal(t, "a missing table", r.Classify(missing).Origin, admission.FromHandler)
 	equal(t, "a bare 404", r.Classify(admission.Response{Status: 404}).Origin, admission.FromAuthentication)
-}
-
-func TestLikelySuccessInTransactionSkipsProbe(t *testing.T) {
-	r := newRequest(nil)
-	r.IsInTransaction = true
-	r.SuccessStatus = 303
-	for name, response := range map[string]admission.Response{
-		"the declared redirect":              {Status: 303, Succeeded: true},
-		"a redirect after the body was read": {Status: 302, Succeeded: true, HasReadBody: true},
-	} {
-		equal(t, name, r.Classify(response).Origin, admission.FromHandler)
-	}
 }
 
 func TestClassify401AfterAcceptedSubrequest(t *testing.T) {
@@ -167,6 +156,15 @@ func TestResponseIsAttributedToHandler(t *testing.T) {
 		"a redirect after authentication": {
 			given:    afterAuthentication,
 			response: admission.Response{Status: 303, Succeeded: true},
+			probe:    redirected,
+		},
+		"a redirect after a change in the transaction": {
+			given:    inTransaction,
+			response: admission.Response{Status: 302, Succeeded: true},
+			probe:    redirected,
+		},
+		"a redirect that used up a single-use token": {
+			response: admission.Response{Status: 303, Succeeded: true},
 			probe:    unauthenticated,
 		},
 		"a redirect for a caller who may read": {
@@ -224,11 +222,11 @@ func TestResponseIsNotAttributedToHandler(t *testing.T) {
 		"a login redirect after the session ended": {
 			given:    acceptedCaller,
 			response: admission.Response{Status: 302, Succeeded: true},
-			probe:    unauthenticated,
+			probe:    redirected,
 		},
 		"a login redirect after the body was read": {
 			response: admission.Response{Status: 302, Succeeded: true, HasReadBody: true},
-			probe:    unauthenticated,
+			probe:    redirected,
 		},
 	} {
 		equal(t, name+" is from the handler", c.origin(t) == admission.FromHandler, false)
