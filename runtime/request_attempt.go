@@ -36,6 +36,7 @@ type attempt struct {
 	// followsSuccess is true if this is a middleware failure that came after the handler succeeded.
 	followsSuccess  bool
 	hasLaterFailure bool // an error status was written after the first status
+	followsError    bool // an error was recorded before the first status
 	origin          admission.Origin
 	request         *admission.Body // the body given to the server; nil with a principal
 	// mayRunFor estimates how much longer the handler may run after timeout middleware has
@@ -160,6 +161,7 @@ func (a *attempt) Header() http.Header { return a.header }
 func (a *attempt) WriteHeader(status int) {
 	if a.status == 0 && status >= http.StatusOK {
 		a.status = status
+		a.followsError = a.recorded.Load() != nil
 	} else if status >= http.StatusBadRequest {
 		a.hasLaterFailure = true
 	}
@@ -212,7 +214,7 @@ func (x *exchange) runHandler(ctx context.Context, h Handler) *attempt {
 	}
 	x.setHandlerError(a.state.cause)
 
-	if x.failsAfterSuccess(a) {
+	if httpmsg.IsSuccess(a.status) && a.failsAfterSuccess() {
 		return x.unconfirmedSuccess(a.state.cause)
 	}
 	if wrapsServer && !a.asksForRetry() {
@@ -230,6 +232,11 @@ func (x *exchange) runHandler(ctx context.Context, h Handler) *attempt {
 		a.markSucceeded()
 	}
 	x.checkOrigin(ctx, a)
+	// A redirect is a success only if checkOrigin, which needs a store, has ruled out a login.
+	isSuccessfulRedirect := httpmsg.IsRedirect(a.status) && a.succeeded && x.g.store != nil
+	if isSuccessfulRedirect && a.failsAfterSuccess() {
+		return x.unconfirmedSuccess(a.state.cause)
+	}
 	a.normalizeHeader()
 	return a
 }

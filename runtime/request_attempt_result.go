@@ -67,15 +67,12 @@ func timeoutError() error {
 // reportsSuccess reports whether the handler explicitly wrote a success response.
 func (a *attempt) reportsSuccess() bool { return a.succeeded && !a.isSilent }
 
-// failsAfterSuccess reports whether an error followed a success response, which is how middleware
+// failsAfterSuccess reports whether an error followed the success status, which is how middleware
 // behind the guard signals that it couldn't commit. It ignores the harmless error that Echo returns
 // when a body is written to a 204.
-func (x *exchange) failsAfterSuccess(a *attempt) bool {
-	if !x.isSuccessStatus(a.status) {
-		return false
-	}
-	// An undeclared redirect may be the error handler's own response to the returned error.
-	if httpmsg.IsRedirect(a.status) && a.status != x.state.op.Status {
+func (a *attempt) failsAfterSuccess() bool {
+	// Such a redirect is the error handler's own response to the returned error.
+	if httpmsg.IsRedirect(a.status) && a.followsError {
 		return a.hasLaterFailure
 	}
 	hasReturnedError := a.state.cause != nil && !errors.Is(a.state.cause, http.ErrBodyNotAllowed)

@@ -127,7 +127,7 @@ func TestRolledBackRedirectIsNotStored(t *testing.T) {
 				w.WriteHeader(http.StatusSeeOther)
 				runtime.RecordError(r.Context(), io.ErrClosedPipe)
 			})
-			return runtime.Protect(muxOf(fail.onFirstMutation(&stubCatalog{})), guard, keyed("POST", "/v1/jobs", 303, nil))
+			return runtime.Protect(muxOf(fail.onFirstMutation(&stubCatalog{})), guard, jobOperation)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -138,6 +138,30 @@ func TestRolledBackRedirectIsNotStored(t *testing.T) {
 				if got := send(server, startJob, key); got.Header().Get("Idempotency-Replayed") != "" {
 					t.Errorf("retry replayed %d, want no replay", got.Code)
 				}
+			})
+		})
+	}
+}
+
+// Echo applications can redirect by returning an error, which then isn't a failed commit.
+func TestRedirectWithErrorReachesClient(t *testing.T) {
+	t.Parallel()
+	login := interceptor(func(w http.ResponseWriter, r *http.Request, _ http.Handler) {
+		w.WriteHeader(http.StatusSeeOther)
+		runtime.RecordError(r.Context(), http.ErrNoCookie)
+	})
+	errorHandler := interceptor(func(w http.ResponseWriter, r *http.Request, _ http.Handler) {
+		runtime.RecordError(r.Context(), http.ErrNoCookie)
+		w.WriteHeader(http.StatusSeeOther)
+	})
+	for name, handler := range map[string]http.Handler{
+		"authentication redirects and fails": login.onFirstMutation(statusHandler(303)),
+		"the error handler redirects":        errorHandler.onFirstMutation(&stubCatalog{}),
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				server := runtime.Protect(handler, guardOn(t, newRecords(t), runtime.Config{}), jobOperation)
+				wantResponse(t, send(server, startJob, newKey()), 303, "", false)
 			})
 		})
 	}
