@@ -159,6 +159,10 @@ func (p *pendingResponse) endRolledBack() {
 	if waiting == nil {
 		return
 	}
+	if waiting.progress.isLateSuccess { // the rerun may follow a timeout rather than a rollback
+		waiting.finishInBackground()
+		return
+	}
 	response := &attempt{status: http.StatusInternalServerError, header: http.Header{}}
 	waiting.finish(&middlewareResult{response: response, err: errMiddlewareRepeats})
 }
@@ -187,6 +191,8 @@ type progress struct {
 	stage    subrequest.Stage
 	response *pendingResponse // nil at stage NoOuterLayer
 	cleanups []func()         // see finally
+	// isLateSuccess is true if the handler succeeded after the middleware's context was done.
+	isLateSuccess bool
 }
 
 // join attaches the exchange to the outer layer.
@@ -223,6 +229,7 @@ func (x *exchange) handOffToOuterLayer() {
 	if !x.progress.endsInFinish() {
 		return
 	}
+	x.progress.isLateSuccess = x.pending != nil && x.pending.attempt.succeeded && x.r.Context().Err() != nil
 	isAccepted := x.progress.response.accept(x)
 	if !isAccepted {
 		x.finishInBackground()

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -101,4 +102,29 @@ func TestTimeoutDuringRollbackIsNotReportedAsSuccess(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRerunAfterTimeoutDoesNotRepeatSuccess(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		guard := guardOn(t, newRecords(t), runtime.Config{})
+		var runs atomic.Int32
+		slow := jobHandler(guard, func(w http.ResponseWriter, _ *http.Request) error {
+			runs.Add(1)
+			<-time.After(2 * time.Second)
+			w.WriteHeader(http.StatusCreated)
+			return nil
+		})
+		retry := interceptor(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+			serve(http.TimeoutHandler(next, time.Second, ""), r)
+			<-time.After(2 * time.Second)
+			next.ServeHTTP(w, r)
+		})
+		server := runtime.Protect(retry.onFirstMutation(slow), guard, jobOperation)
+
+		serve(server, newRequest(startJob, newKey(), nil))
+		if got := runs.Load(); got != 1 {
+			t.Errorf("handler ran %d times, want 1", got)
+		}
+	})
 }
