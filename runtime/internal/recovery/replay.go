@@ -102,7 +102,9 @@ func (r *Recovery) loadForReplay(path string, isIncomplete bool, isFirstCaller f
 	if !isIncomplete && isFirstCaller(found) {
 		return found
 	}
-	return r.loadThroughMiddleware(path, found, isFirstCaller(found))
+	// Without recognized credentials, everyone looks like the first caller.
+	isIdentified := len(r.Caller.Credentials()) > 0
+	return r.loadThroughMiddleware(path, found, isIdentified && isFirstCaller(found))
 }
 
 // loadThroughMiddleware repeats the load that returned found, this time from the server's entry
