@@ -131,7 +131,7 @@ func TestRenewalBypassesPoolAfterAbandonedStatement(t *testing.T) {
 	defer release()
 	testkit.Wait(t, "a full pool", func() bool { return s.Base().Stats().InUse == 3 })
 
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), longTimeout)
 	defer cancel()
 	if err := s.Renew(ctx, running.Key, running.Token, running.Lease); err != nil {
 		t.Errorf("Renew() = %v, want nil", err)

@@ -40,7 +40,10 @@ func TestKeyIsReleasedWithoutSecondPass(t *testing.T) {
 				server := aroundMux(guardOn(t, newRecords(t), runtime.Config{}), before, &stubCatalog{})
 
 				key := newKey()
-				panicOf(func() { serve(server, aliceCommits(key)) })
+				escaped := panicOf(func() { serve(server, aliceCommits(key)) })
+				if escaped != "<nil>" && escaped != "rollback failed" {
+					t.Fatalf("server panicked with %q, want only the middleware's panic", escaped)
+				}
 				<-time.After(time.Minute)
 				if got := serve(server, aliceCommits(key)); got.Code != 200 {
 					t.Errorf("retry returned %d %s, want 200", got.Code, got.Body)

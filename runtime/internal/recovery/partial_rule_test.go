@@ -38,27 +38,33 @@ func TestRerunWithPartialRule(t *testing.T) {
 	for name, test := range map[string]rerunCase{
 		"a stale read may show the dropped object": {
 			op: dropIndex, attempt: quickFailure,
-			loads: [3]loadResult{oldIndex, oldIndex, oldIndex}, want: verdict.StateUnknown,
+			loads: loadSequence{before: oldIndex, after: oldIndex, retry: oldIndex},
+			want:  verdict.StateUnknown,
 		},
 		"the object of a drop never loads": {
 			op: dropIndex, attempt: quickFailure, pause: time.Minute,
-			loads: [3]loadResult{loadFails, loadFails, loadFails}, want: verdict.StateUnknown,
+			loads: loadSequence{before: loadFails, after: loadFails, retry: loadFails},
+			want:  verdict.StateUnknown,
 		},
 		"an update leaves the table unchanged": {
 			op: deleteTag, attempt: quickFailure, consistentReads: true,
-			loads: [3]loadResult{oldTable, oldTable, oldTable}, want: verdict.Run,
+			loads: loadSequence{before: oldTable, after: oldTable, retry: oldTable},
+			want:  verdict.Run,
 		},
 		"the load before an update fails": {
 			op: deleteTag, attempt: quickFailure, consistentReads: true,
-			loads: [3]loadResult{loadFails, oldTable, oldTable}, want: verdict.StateUnknown,
+			loads: loadSequence{before: loadFails, after: oldTable, retry: oldTable},
+			want:  verdict.StateUnknown,
 		},
 		"an update without a metadata file may have been undone": {
 			op: updateIndex, attempt: quickFailure, consistentReads: true,
-			loads: [3]loadResult{withoutFile, withoutFile, withoutFile}, want: verdict.StateUnknown,
+			loads: loadSequence{before: withoutFile, after: withoutFile, retry: withoutFile},
+			want:  verdict.StateUnknown,
 		},
 		"an unknown effect may not show in the table": {
 			op: rollback, attempt: quickFailure, consistentReads: true,
-			loads: [3]loadResult{oldTable, oldTable, oldTable}, want: verdict.StateUnknown,
+			loads: loadSequence{before: oldTable, after: oldTable, retry: oldTable},
+			want:  verdict.StateUnknown,
 		},
 	} {
 		withCatalog(t, name, test.run)

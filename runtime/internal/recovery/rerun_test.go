@@ -30,6 +30,7 @@ var (
 	anyNamespace = loadResult{status: 200, body: `{"namespace":["n"]}`}
 	noObject     = loadResult{status: 404, body: `{"error":{"type":"NoSuchTableException"}}`}
 	loadFails    = loadResult{status: 500}
+	loadTimesOut = loadResult{status: 504}
 
 	quickFailure = recovery.Attempt{Status: 500, MayBeApplied: true}
 	slowFailure  = recovery.Attempt{Status: 500, MayBeApplied: true, Duration: 6 * time.Second}
@@ -43,13 +44,16 @@ func decideRerun(r *recovery.Recovery, h *recovery.History) verdict.Action {
 	return verdict.AfterLoss(facts).Action
 }
 
+// loadSequence holds the results before the first attempt, right after it, and for the retries.
+type loadSequence struct{ before, after, retry loadResult }
+
 // rerunCase is a request whose attempts all fail.
 type rerunCase struct {
 	op              iceberg.Operation
 	body            string
 	consistentReads bool
 	attempt         recovery.Attempt
-	loads           [3]loadResult // before the first attempt, right after it, and for the retries
+	loads           loadSequence
 	pause           time.Duration // before the retries
 	want            verdict.Action
 }
@@ -58,9 +62,9 @@ func (test rerunCase) run(t *testing.T, c *catalog) {
 	h := &recovery.History{Key: "key"}
 	r := c.receiveOperation(test.op, test.body)
 	r.Settings.ConsistentReads = test.consistentReads
-	r.Position.Entry.Server = test.loads[0]
+	r.Position.Entry.Server = test.loads.before
 	r.TakePreImage(h, true)
-	r.Position.Entry.Server = test.loads[1]
+	r.Position.Entry.Server = test.loads.after
 	if _, isCommit := r.Verify(h, test.attempt, true); isCommit {
 		r.VerifyCreation(h, test.attempt)
 	}
@@ -70,7 +74,7 @@ func (test rerunCase) run(t *testing.T, c *catalog) {
 		h = retryOf(h, test.attempt.Duration)
 		r = c.receiveOperation(test.op, test.body)
 		r.Settings.ConsistentReads = test.consistentReads
-		r.Position.Entry.Server = test.loads[2]
+		r.Position.Entry.Server = test.loads.retry
 		action := decideRerun(r, h)
 		equal(t, "action for the "+retry, action, test.want)
 		if action == verdict.Run {
@@ -85,51 +89,63 @@ func TestRerunOfDrop(t *testing.T) {
 	for name, test := range map[string]rerunCase{
 		"a slow drop leaves a table that predates it": {
 			op: dropTable, attempt: slowFailure,
-			loads: [3]loadResult{loadFails, loadFails, oldTable}, want: verdict.Run,
+			loads: loadSequence{before: loadFails, after: loadFails, retry: oldTable},
+			want:  verdict.Run,
 		},
 		"a new table is replaced by an older one": {
 			op: dropTable, attempt: quickFailure,
-			loads: [3]loadResult{loadFails, newTable, oldTable}, want: verdict.StateUnknown,
+			loads: loadSequence{before: loadFails, after: newTable, retry: oldTable},
+			want:  verdict.StateUnknown,
 		},
 		"an unregistered table is registered again": {
 			op: iceberg.ByID("unregisterTable"), attempt: quickFailure,
-			loads: [3]loadResult{loadFails, loadFails, oldTable}, want: verdict.StateUnknown,
+			loads: loadSequence{before: loadFails, after: loadFails, retry: oldTable},
+			want:  verdict.StateUnknown,
 		},
 		"loads keep failing for two seconds": {
 			op: dropTable, attempt: quickFailure, pause: 2 * time.Second,
-			loads: [3]loadResult{loadFails, loadFails, loadFails}, want: verdict.Run,
+			loads: loadSequence{before: loadFails, after: loadFails, retry: loadFails},
+			want:  verdict.Run,
 		},
 		"loads fail only briefly": {
 			op: dropNamespace, attempt: quickFailure,
-			loads: [3]loadResult{loadFails, loadFails, loadFails}, want: verdict.TryLater,
+			loads: loadSequence{before: loadFails, after: loadFails, retry: loadFails},
+			want:  verdict.TryLater,
 		},
 		"loads keep timing out": {
 			op: dropTable, attempt: quickFailure, pause: 2 * time.Second,
-			loads: [3]loadResult{{status: 504}, {status: 504}, {status: 504}}, want: verdict.TryLater,
+			loads: loadSequence{before: loadTimesOut, after: loadTimesOut, retry: loadTimesOut},
+			want:  verdict.TryLater,
 		},
 		"the load before the drop is only throttled": {
 			op: dropTable, attempt: quickFailure, pause: 2 * time.Second,
-			loads: [3]loadResult{{status: 429}, loadFails, loadFails}, want: verdict.TryLater,
+			loads: loadSequence{before: loadResult{status: 429}, after: loadFails, retry: loadFails},
+			want:  verdict.TryLater,
 		},
 		"the namespace exists after an outage": {
 			op: dropNamespace, attempt: quickFailure,
-			loads: [3]loadResult{loadFails, loadFails, anyNamespace}, want: verdict.Run,
+			loads: loadSequence{before: loadFails, after: loadFails, retry: anyNamespace},
+			want:  verdict.Run,
 		},
 		"the namespace exists after an outage and a slow drop": {
 			op: dropNamespace, attempt: slowFailure,
-			loads: [3]loadResult{loadFails, loadFails, anyNamespace}, want: verdict.StateUnknown,
+			loads: loadSequence{before: loadFails, after: loadFails, retry: anyNamespace},
+			want:  verdict.StateUnknown,
 		},
 		"the namespace is dropped and recreated": {
 			op: dropNamespace, attempt: quickFailure,
-			loads: [3]loadResult{anyNamespace, noObject, anyNamespace}, want: verdict.StateUnknown,
+			loads: loadSequence{before: anyNamespace, after: noObject, retry: anyNamespace},
+			want:  verdict.StateUnknown,
 		},
 		"stale reads hide the namespace until the retry": {
 			op: dropNamespace, attempt: quickFailure,
-			loads: [3]loadResult{noObject, noObject, anyNamespace}, want: verdict.Run,
+			loads: loadSequence{before: noObject, after: noObject, retry: anyNamespace},
+			want:  verdict.Run,
 		},
 		"a stale read is followed by a denied one": {
 			op: dropNamespace, attempt: quickFailure,
-			loads: [3]loadResult{noObject, {status: 403}, anyNamespace}, want: verdict.StateUnknown,
+			loads: loadSequence{before: noObject, after: loadResult{status: 403}, retry: anyNamespace},
+			want:  verdict.StateUnknown,
 		},
 	} {
 		withCatalog(t, name, test.run)
@@ -141,19 +157,23 @@ func TestRerunOfCreation(t *testing.T) {
 	for name, test := range map[string]rerunCase{
 		"the table is missing right after the attempt": {
 			op: updateTable, body: stagedTableCommit, attempt: quickFailure,
-			loads: [3]loadResult{noObject, noObject, noObject}, want: verdict.Run,
+			loads: loadSequence{before: noObject, after: noObject, retry: noObject},
+			want:  verdict.Run,
 		},
 		"the table is renamed after a failed load": {
 			op: updateTable, body: stagedTableCommit, attempt: quickFailure,
-			loads: [3]loadResult{noObject, loadFails, noObject}, want: verdict.StateUnknown,
+			loads: loadSequence{before: noObject, after: loadFails, retry: noObject},
+			want:  verdict.StateUnknown,
 		},
 		"the table is renamed during a slow attempt": {
 			op: updateTable, body: stagedTableCommit, attempt: slowFailure,
-			loads: [3]loadResult{noObject, noObject, noObject}, want: verdict.StateUnknown,
+			loads: loadSequence{before: noObject, after: noObject, retry: noObject},
+			want:  verdict.StateUnknown,
 		},
 		"the table is renamed after a 408": {
 			op: iceberg.ByID("createTable"), body: `{"name":"t"}`, attempt: recovery.Attempt{Status: 408, MayBeApplied: true},
-			loads: [3]loadResult{noObject, newTable, noObject}, want: verdict.StateUnknown,
+			loads: loadSequence{before: noObject, after: newTable, retry: noObject},
+			want:  verdict.StateUnknown,
 		},
 	} {
 		withCatalog(t, name, test.run)
@@ -171,20 +191,24 @@ func TestRerunOfCommit(t *testing.T) {
 	for name, test := range map[string]rerunCase{
 		"the table is the same as after a missing response": {
 			op: updateTable, body: unboundAppend, attempt: noResponse,
-			loads: [3]loadResult{oldTable, oldTable, oldTable}, want: verdict.Run,
+			loads: loadSequence{before: oldTable, after: oldTable, retry: oldTable},
+			want:  verdict.Run,
 		},
 		"a table without a UUID may have been replaced": {
 			op: updateTable, body: unboundAppend, attempt: quickFailure,
-			loads: [3]loadResult{withoutUUID, withoutUUID, withoutUUID}, want: verdict.StateUnknown,
+			loads: loadSequence{before: withoutUUID, after: withoutUUID, retry: withoutUUID},
+			want:  verdict.StateUnknown,
 		},
 		"a transaction also sets another table's properties": {
 			op: iceberg.ByID("commitTransaction"), body: transaction, attempt: quickFailure,
-			loads: [3]loadResult{oldTable, oldTable, oldTable}, want: verdict.Run,
+			loads: loadSequence{before: oldTable, after: oldTable, retry: oldTable},
+			want:  verdict.Run,
 		},
 		"a property update may still be running": {
 			op: updateTable, body: ownerCommit, consistentReads: true,
 			attempt: recovery.Attempt{Status: 503, MayBeApplied: true, MayStillRun: true},
-			loads:   [3]loadResult{oldTable, oldTable, oldTable}, want: verdict.StateUnknown,
+			loads:   loadSequence{before: oldTable, after: oldTable, retry: oldTable},
+			want:    verdict.StateUnknown,
 		},
 	} {
 		withCatalog(t, name, test.run)
