@@ -42,6 +42,23 @@ func TestHandlerKeepsRequestDeadline(t *testing.T) {
 	}
 }
 
+func TestKeyedHandlerRunsUntilExecutionTimeoutDespiteDisconnect(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const timeout = 10 * time.Second
+		withTimeout := func(cfg *runtime.Config) { cfg.ExecutionTimeout = timeout }
+		server := newServer(t, onceContextEnds(respondWith(200, "{}")), withTimeout)
+		ctx, disconnect := context.WithCancel(t.Context())
+		time.AfterFunc(time.Second, disconnect)
+
+		start := time.Now()
+		server.send(request{key: newKey(), ctx: ctx}).want(200, "{}")
+		if got := time.Since(start); got != timeout {
+			t.Errorf("handler ran for %v, want %v", got, timeout)
+		}
+	})
+}
+
 // A client that has given up may have deleted its files. With a key, only DuckDB does so.
 func TestTransactionOfAbandonedRequest(t *testing.T) {
 	t.Parallel()

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/store"
@@ -41,6 +43,7 @@ func TestResponseAfterRollback(t *testing.T) {
 		"a 409 caused by an outage": {handler: failWith(&runtime.Error{Status: 409, Cause: errConnection}), status: 409},
 		"a 409 after the deadline":  {handler: onceContextEnds(respondWith(409, "{}")), status: 409},
 		"a 503 after the deadline":  {handler: onceContextEnds(respondWithRetryAfter(503)), status: 503, retryAfter: "30"},
+		"a late panic":              {handler: onceContextEnds(panickingHandler), status: 500},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -54,4 +57,30 @@ func TestResponseAfterRollback(t *testing.T) {
 			})
 		})
 	}
+}
+
+// renewalCounter counts the calls of Renew.
+type renewalCounter struct {
+	exclusiveStore
+	calls atomic.Int64
+}
+
+func (s *renewalCounter) Renew(context.Context, string, store.Token, time.Duration) error {
+	s.calls.Add(1)
+	return nil
+}
+
+// The store holds the key until the deadline, and under REPEATABLE READ a renewal would conflict
+// with the transaction.
+func TestTransactionWithDeadlineDoesNotRenewLease(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := &renewalCounter{exclusiveStore: exclusiveStore{newTransactionalStore(t)}}
+		server := newServerWithStore(t, s, onceContextEnds(respondWith(200, "{}")), withMode(runtime.ModeTransactional))
+		server.send(request{key: newKey()})
+		server.wantRuns(1)
+		if got := s.calls.Load(); got != 0 {
+			t.Errorf("guard called Renew %d times, want 0", got)
+		}
+	})
 }
