@@ -112,3 +112,10 @@ func TestOnlyOldestCallersAreEvicted(t *testing.T) {
 		equal(t, "IsAccepted for a recent caller", newCaller(recent, "16000").IsAccepted(), true)
 	})
 }
+
+func TestCredentialsAreRememberedAfterTokenIsRemoved(t *testing.T) {
+	c := newCaller(admission.NewCallers(), "alice")
+	sent := strings.Join(c.Credentials(), ",")
+	c.Request.Header.Del("Authorization")
+	equal(t, "credentials", strings.Join(c.Credentials(), ","), sent)
+}

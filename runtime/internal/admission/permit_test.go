@@ -87,3 +87,22 @@ func TestNewTokenOvertakesRejectedCallers(t *testing.T) {
 		equal(t, "refused callers with a permit", admitted.Load(), 1)
 	})
 }
+
+// These responses reject one request rather than its caller.
+func TestHandlerRejectionDoesNotDelayOtherCallers(t *testing.T) {
+	for name, c := range map[string]struct {
+		token  string
+		status int
+	}{
+		"a 404":                     {token: "alice", status: 404},
+		"a 403 without credentials": {status: 403},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			recent := admission.NewCallers()
+			r := admission.Request{Caller: newCaller(recent, c.token)}
+			r.Classify(admission.Response{Status: c.status})
+			newCaller(recent, "bob").AwaitPermit()
+			equal(t, "wait after "+name, waitOf(t, newCaller(recent, "carol")), 0)
+		})
+	}
+}
