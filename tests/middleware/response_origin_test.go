@@ -114,3 +114,31 @@ func TestLoginRedirectIsNotStoredAsSuccess(t *testing.T) {
 		})
 	}
 }
+
+// The session ends before the guard's subrequest, which is therefore sent to the login page.
+func TestRedirectIsStoredUnlessItLeadsToLogin(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		location   string
+		wantRecord bool
+	}{
+		"the handler redirects to its result": {location: "/jobs/1", wantRecord: true},
+		"the session had already ended":       {location: "/login?next=jobs"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				mux := http.NewServeMux()
+				mux.Handle(startJob, http.RedirectHandler(test.location, http.StatusSeeOther))
+				mux.Handle("GET /", http.RedirectHandler("/login?next=namespaces", http.StatusFound))
+				records := newRecords(t)
+				server := runtime.Protect(mux, guardOn(t, records, runtime.Config{}), jobOperation)
+				key := newKey()
+				wantResponse(t, send(server, startJob, key), 303, "", false)
+
+				if _, err := records.Load(t.Context(), key); (err == nil) != test.wantRecord {
+					t.Errorf("Load error = %v, want a record = %t", err, test.wantRecord)
+				}
+			})
+		})
+	}
+}

@@ -169,11 +169,19 @@ func (r Request) originOfRedirect(a Response) Origin {
 	if r.IsInTransaction && !r.IsTransactionUnused {
 		return FromHandler
 	}
-	// Authentication that redirects would do so again. A 401 may only mean that the token is used up.
-	if found := r.Prober.Probe(); found.RefusesCaller() && !httpmsg.IsUnauthenticated(found.Status) {
+	// Authentication would send the subrequest to the same page. Any other rejection may only mean
+	// that the token has just expired or was single-use.
+	found := r.Prober.Probe()
+	if found.RefusesCaller() && httpmsg.IsRedirect(found.Status) && targetOf(found.Header) == targetOf(a.Header) {
 		return PerhapsFromMiddleware
 	}
 	return FromHandler
+}
+
+// targetOf returns a redirect's location without the query, which often names the original request.
+func targetOf(header http.Header) string {
+	target, _, _ := strings.Cut(header.Get("Location"), "?")
+	return target
 }
 
 // IsRefusalOfCaller reports whether a response rejects the caller rather than just this request, in
