@@ -62,6 +62,9 @@ func (k *keyedRequest) serveKeyed() error {
 		return g.overrideRejection(r, state.op, withReason("not-authorized", err))
 	}
 	k.setRequest(authorized)
+	if Principal(k.r.Context()) == "" {
+		k.caller.Credentials() // cache them for the record, because the handler may remove them
+	}
 
 	anyVersion := g.cfg.AnyUUIDVersion || g.cfg.isReadOnly(state.op) || k.traits.AcceptsAnyUUID
 	key, err := recordKey(k.r, state.op, state.sentKeys, anyVersion)
