@@ -181,6 +181,34 @@ func TestErrorAfterUndeclaredSuccessIsUnknown(t *testing.T) {
 	})
 }
 
+// Middleware behind the guard fails to commit, and a buffer then flushes the handler's success.
+func TestSuccessFlushedAfterErrorIsUnknown(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		fail := interceptor(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+			buffered := serve(next, r)
+			runtime.RecordError(r.Context(), io.ErrClosedPipe)
+			w.WriteHeader(buffered.Code)
+		})
+		guard := guardOn(t, newRecords(t), runtime.Config{})
+		server := runtime.Protect(muxOf(fail.onFirstMutation(statusHandler(201))), guard, jobOperation)
+		wantError(t, send(server, startJob, newKey()), 500, runtime.TypeStateUnknown)
+	})
+}
+
+// The first run's COMMIT hits a serialization failure, so the middleware runs the request again.
+func TestRerunAfterFailedCommitSucceeds(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		guard := guardOn(t, newRecords(t), runtime.Config{})
+		server := jobServer(guard, http.StatusCreated, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+			serve(next, r)
+			next.ServeHTTP(w, r)
+		})
+		wantResponse(t, serve(server, newRequest(startJob, newKey(), nil)), 201, "", false)
+	})
+}
+
 // recoveringStore fails its first reservation.
 type recoveringStore struct {
 	store.Store
