@@ -60,7 +60,13 @@ func postgresDrivers() (drivers []database) {
 		})
 	}
 	own := func(tb testing.TB, dsn string) *sql.DB {
-		db, err := sqlstore.OpenDB(context.Background(), withLongLimits(dsn), sqlstore.Options{Pgx: true, MaxPoolSize: 2})
+		options := sqlstore.Options{Pgx: true, MaxPoolSize: 2}
+		if isInGroup(tb, "Stall") {
+			// Each abandoned statement keeps its connection. An exhausted pool would reject the
+			// next call instead of letting it block in the database.
+			options.MaxPoolSize = 20
+		}
+		db, err := sqlstore.OpenDB(context.Background(), withLongLimits(dsn), options)
 		if err != nil {
 			tb.Fatal(err)
 		}

@@ -154,6 +154,29 @@ func waitForBusy(t *testing.T, s *sqlstore.Store, want int) {
 	testkit.Wait(t, fmt.Sprint(want, " taken places in the pool"), func() bool { return s.Base().Stats().InUse == want })
 }
 
+// A pool that is full of abandoned statements rejects calls until they end.
+func TestExhaustedPoolRecovers(t *testing.T) {
+	t.Parallel()
+	admin, dsn := databases[0].openMigrated(t)
+	db := openDB(t, withLongLimits(dsn), sqlstore.Options{Pgx: true, MaxPoolSize: 1})
+	resume := databases[0].stall(t, admin, dsn)
+	ctx, cancel := context.WithCancel(t.Context())
+	concurrently(2, func(i int) {
+		if i == 0 {
+			db.ExecContext(ctx, "DELETE FROM iceberg_idempotency_key_meta")
+			return
+		}
+		defer cancel()
+		const blocked = "pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'"
+		testkit.Wait(t, "the statement", func() bool { return countOf(t, admin, blocked) == 1 })
+	})
+	if err := db.PingContext(t.Context()); !errors.Is(err, sqldialect.ErrNoConnection) {
+		t.Errorf("PingContext() = %v, want ErrNoConnection", err)
+	}
+	resume()
+	testkit.Wait(t, "a connection", func() bool { return db.PingContext(t.Context()) == nil })
+}
+
 // If the database refuses the connection for probes, the pool itself shows that an abandoned statement has ended.
 func TestRecountWithoutProbes(t *testing.T) {
 	t.Parallel()
