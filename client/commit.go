@@ -7,14 +7,21 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"time"
 
 	"github.com/onceberg/onceberg/commitcheck"
+	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/internal/wait"
+	"github.com/onceberg/onceberg/internal/wire/retryafter"
 )
 
 // checksBeforeBlindResend is the number of table checks after which a commit may be resent even
 // though its tables failed to load.
 const checksBeforeBlindResend = 3
+
+// javaCheckBudget ends the checks of a declined commit early enough that one more pause and a slow
+// load still fit into the 60-second timeout that the manual recommends for Spark.
+const javaCheckBudget = 20 * time.Second
 
 // commitLoop sends a commit and, if that doesn't succeed, checks its tables until they prove the
 // outcome.
@@ -23,6 +30,7 @@ type commitLoop struct {
 	lookup    *commitLookup
 	transport *Transport
 	digest    string
+	started   time.Time
 	// isRepeated is true if the caller sent this commit before, as engines do after a timeout or a
 	// 5xx.
 	isRepeated bool
@@ -35,7 +43,7 @@ type commitLoop struct {
 
 func (t *Transport) newCommitLoop(l *retryLoop, lookup *commitLookup, digest string) *commitLoop {
 	l.timeout = t.options.AttemptTimeout
-	return &commitLoop{retryLoop: l, lookup: lookup, transport: t, digest: digest, cause: errSentBefore}
+	return &commitLoop{retryLoop: l, lookup: lookup, transport: t, digest: digest, started: t.options.Clock.Now(), cause: errSentBefore}
 }
 
 var errSentBefore = errors.New("the same request was already sent")
@@ -216,9 +224,9 @@ func (c *commitLoop) conclude(found finding, n int) *http.Response {
 
 // concludeDeclined is conclude for a pending response that asks the client to retry later.
 func (c *commitLoop) concludeDeclined(found finding, n int) *http.Response {
+	mayLoadLater := found.err != nil && !isDenied(found.err)
 	switch {
-	// The next check may succeed.
-	case found.err != nil && !isDenied(found.err) && n < checksBeforeBlindResend:
+	case mayLoadLater && (n < checksBeforeBlindResend || !c.engineOutlastsChecks()):
 		return nil
 	case found.State == commitcheck.NotApplied && c.pending.StatusCode == http.StatusServiceUnavailable && c.attempts == 1:
 		return nil // after the first 503, the loop may resend the commit itself
@@ -229,6 +237,15 @@ func (c *commitLoop) concludeDeclined(found finding, n int) *http.Response {
 		c.transport.declinedCommits.add(c.digest)
 	}
 	return c.pending
+}
+
+// engineOutlastsChecks reports whether the engine's own retries of a declined commit cover a longer
+// outage than the remaining checks. Waiting here could then only run into its timeout.
+func (c *commitLoop) engineOutlastsChecks() bool {
+	now := c.options.Clock.Now()
+	pause, _ := retryafter.Parse(c.pending.Header, now)
+	isSlow := pause > c.options.MaxBackoff || now.Sub(c.started) > javaCheckBudget
+	return isSlow && iceberg.EngineOf(c.request.Header).HasFewRetries()
 }
 
 // maySend reports whether the commit may be resent after the nth check.

@@ -22,10 +22,16 @@ func startProxy(tb testing.TB, catalog string, flags ...string) string {
 
 func startProxyOn(tb testing.TB, network network, catalog string, flags ...string) string {
 	tb.Helper()
+	return startWithDefaults(tb, network, catalog, append([]string{"--attempts=3", "--check-interval=1h"}, flags...)...)
+}
+
+// startWithDefaults is like startProxyOn, but keeps the default attempts and check interval.
+func startWithDefaults(tb testing.TB, network network, catalog string, flags ...string) string {
+	tb.Helper()
 	output, stdout := io.Pipe()
 	exitCode := make(chan int)
 	go func() {
-		args := append([]string{"--catalog", catalog, "--listen=127.0.0.1:0", "--attempts=3", "--check-interval=1h"}, flags...)
+		args := append([]string{"--catalog", catalog, "--listen=127.0.0.1:0"}, flags...)
 		code := run(tb.Context(), network, args, stdout, tb.Output())
 		stdout.Close()
 		exitCode <- code

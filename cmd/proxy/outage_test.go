@@ -1,0 +1,78 @@
+package main
+
+import (
+	"io"
+	"net/http"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// A catalog without keys declines every request for a while, as ours does when its database is down.
+func TestCommitOutlastsOutage(t *testing.T) {
+	t.Parallel()
+	const outage = 10 * time.Second
+	for name, c := range map[string]struct {
+		first, table reply // the first attempt's response, and the table that it leaves
+		status       int   // of all other responses during the outage
+	}{
+		"applied, then 503":     {failure(500), applied, 503},
+		"applied, then 429":     {lost, applied, 429},
+		"applied, but declined": {failure(503), applied, 503},
+		"declined":              {failure(503), before, 503},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				catalog := &scriptedCatalog{config: withoutKeys, mutations: []reply{c.first, applied}, loads: []reply{c.table}}
+				end := time.Now().Add(outage)
+				var hasBegun atomic.Bool
+				url := serveInMemory(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+					w.Header().Set("Retry-After", "1")
+					if hasBegun.Load() && time.Now().Before(end) {
+						io.Copy(io.Discard, r.Body)
+						w.WriteHeader(c.status)
+						return
+					}
+					hasBegun.Store(r.Method == http.MethodPost)
+					catalog.ServeHTTP(w, r)
+				}))
+				got, _ := send(t, "POST", startWithDefaults(t, pipes, url)+tablePath, secondAppend)
+				keys, _ := catalog.requests()
+				if wasResent := len(keys) > 1; got != applied || wasResent != (c.table == before) {
+					t.Errorf("%v after %d commits, want %v", got, len(keys), applied)
+				}
+			})
+		})
+	}
+}
+
+// Java waits for Retry-After by itself, but doesn't retry after its timeout.
+func TestLongOutageIsLeftToJava(t *testing.T) {
+	t.Parallel()
+	const sparkTimeout = time.Minute
+	for name, c := range map[string]struct {
+		first, load reply
+		retryAfter  string
+	}{
+		"long Retry-After": {lost, failure(503), "60"},
+		"hanging loads":    {failure(503), late, "1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				catalog := &scriptedCatalog{config: withoutKeys, mutations: []reply{c.first, failure(503)}, loads: []reply{c.load}}
+				url := serveInMemory(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+					w.Header().Set("Retry-After", c.retryAfter)
+					catalog.ServeHTTP(w, r)
+				}))
+				start := time.Now()
+				got, _ := send(t, "POST", startWithDefaults(t, pipes, url)+tablePath, secondAppend, versionHeader, "Apache Iceberg 1.12.0")
+				if waited := time.Since(start); got.status != 503 || waited >= sparkTimeout {
+					t.Errorf("%v after %v, want 503 within %v", got, waited, sparkTimeout)
+				}
+			})
+		})
+	}
+}
