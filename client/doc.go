@@ -79,7 +79,8 @@
 //
 // Check for an unknown outcome with [IsStateUnknown]. Then load the table and look for your change,
 // as cmd/server/examples/clientsafety does. If Error.Key is set, you can instead resend the request
-// with that key until it expires.
+// with that key until it expires. A 429 or 5xx response can also follow an applied commit, so keep
+// the commit's files after those too.
 //
 // Put authentication in Options.Base so that every attempt gets a valid token. http.Client.Timeout
 // and the context's deadline span all attempts.
