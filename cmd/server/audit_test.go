@@ -49,6 +49,14 @@ func TestAuditLines(t *testing.T) {
 		tables = "/v1/namespaces/ns/tables"
 		commit = `{"requirements":[],"updates":[{"action":"set-properties","updates":{"password":"s3cr3t"}}]}`
 		rename = `{"source":{"namespace":["ns"],"name":"t2"},"destination":{"namespace":["ns"],"name":"t.3"}}`
+		// The first change's requirement fails on a resend.
+		alterAndAppend = `{"table-changes":[
+			{"identifier":{"namespace":["ns"],"name":"t1"},"requirements":[{"type":"assert-current-schema-id","current-schema-id":0}],"updates":[
+				{"action":"add-schema","schema":{"type":"struct","fields":[{"id":2,"name":"b","required":false,"type":"long"}]}},
+				{"action":"set-current-schema","schema-id":-1}]},
+			{"identifier":{"namespace":["ns"],"name":"t2"},"requirements":[],"updates":[
+				{"action":"add-snapshot","snapshot":{"snapshot-id":1,"sequence-number":1,"timestamp-ms":1,
+					"manifest-list":"file:/none/1.avro","summary":{"operation":"append"}}}]}]}`
 	)
 	transaction := func(names ...string) string {
 		var changes []string
@@ -83,6 +91,9 @@ func TestAuditLines(t *testing.T) {
 		send("getConfig [] refused 401 false", "nobody", "GET", "/v1/config", "")
 		send("carol listNamespaces [ns] refused 403 false", "carol", "GET", "/v1/namespaces?parent=ns", "")
 		send("bob commitTransaction [ns.t1 ns.t2] success 204 false", "bob", "POST", "/v1/transactions/commit", transaction("t1", "t2"))
+		for range 2 {
+			send("bob commitTransaction [ns.t1 ns.t2] success 204 false", "bob", "POST", "/v1/transactions/commit", alterAndAppend)
+		}
 		send("dave commitTransaction [ns."+strings.Join(many, " ns.")+"] refused 403 false", "dave", "POST", "/v1/transactions/commit", transaction(many...))
 		send("commitTransaction [ns.t1 ns.t2] refused 401 false", "nobody", "POST", "/v1/transactions/commit", transaction("t1", "t2"),
 			"X-Client-Version", "Apache Iceberg 1.10.0")

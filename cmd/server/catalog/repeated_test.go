@@ -2,10 +2,14 @@ package catalog_test
 
 import (
 	"context"
+	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog"
+	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/store"
 )
@@ -130,6 +134,85 @@ func TestRepeatedTransaction(t *testing.T) {
 			}
 		})
 	}
+}
+
+// addColumn returns a commit that adds a second column to a new table, with DuckDB's requirements.
+func addColumn(name string) string {
+	schema := strings.Replace(idSchema, "}]", `},{"id":2,"name":"`+name+`","required":false,"type":"string"}]`, 1)
+	return `{"requirements":[{"type":"assert-current-schema-id","current-schema-id":0}],"updates":[` +
+		`{"action":"add-schema","schema":` + schema + `},{"action":"set-current-schema","schema-id":-1}]}`
+}
+
+// The new column's requirement fails on a resend, and the second node doesn't remember the
+// transaction. DuckDB keeps its files only after a success.
+func TestTransactionWithNewColumnResentToAnotherNode(t *testing.T) {
+	t.Parallel()
+	config := newConfig(t, catalog.Config{}, "sqlite")
+	first := startServer(t, config, "").withNamespace()
+	unguarded, err := catalog.New(config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	nodes := map[string]http.Handler{"nil guard": generated.Handler(unguarded.API(), nil)}
+	for _, mode := range modes {
+		nodes["mode "+string(mode)], _ = newHandler(t, config, mode, newRecords(t, config.DB, mode), nil)
+	}
+	success, unknown := outcome{status: 204}, serverError(transactionNotInEffect)
+	for name, c := range map[string]struct {
+		isColumnLast        bool
+		method, table, body string // a request before the resend, if any
+		want                outcome
+	}{
+		"column first":     {want: success},
+		"column last":      {isColumnLast: true, want: success},
+		"another append":   {method: "POST", table: "data", body: appendAfter(1, 2, 2), want: success},
+		"another property": {method: "POST", table: "altered", body: setProperty("a", "1"), want: success},
+		"column renamed":   {method: "POST", table: "altered", body: strings.Replace(addColumn("other"), `-id":0}`, `-id":1}`, 1), want: unknown},
+		"schema restored":  {method: "POST", table: "altered", body: update(`{"action":"set-current-schema","schema-id":0}`), want: unknown},
+		"append undone":    {method: "POST", table: "data", body: update(`{"action":"remove-snapshot-ref","ref-name":"main"}`), want: unknown},
+		"table dropped":    {method: "DELETE", table: "altered", want: unknown},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := first
+			s.t = t
+			s.must(200, s.createTable(name+" altered"))
+			s.must(200, s.createTable(name+" data"))
+			changes := []string{tableChange(name+" altered", addColumn("note")), tableChange(name+" data", appendSnapshot(1))}
+			if c.isColumnLast {
+				slices.Reverse(changes)
+			}
+			s.must(204, s.commitTransaction(changes))
+			if c.method != "" {
+				if r := s.do(c.method, tablePath(name+" "+c.table), c.body); r.status/100 != 2 {
+					t.Fatalf("%s returned %d %s, want a success", c.method, r.status, r.text)
+				}
+			}
+
+			files := s.metadataFiles()
+			for node, h := range nodes {
+				if r := send(h, "", "POST", "/v1/transactions/commit", `{"table-changes":[`+strings.Join(changes, ",")+`]}`); !c.want.matches(r) {
+					t.Errorf("%s: got %d %s, want %v", node, r.status, r.text, c.want)
+				}
+			}
+			if added := len(s.metadataFiles()) - len(files); added != 0 {
+				t.Errorf("the resends left %d metadata files, want none", added)
+			}
+		})
+	}
+}
+
+// A restore would mistake the intermediate file for the table's newest version.
+func TestRepeatedTransactionThatChangesTableTwiceLeavesNoFile(t *testing.T) {
+	onSQLite(t, catalog.Config{}, func(t *testing.T, s server) {
+		s.must(200, s.createTable("a"))
+		s.must(200, s.createTable("b"))
+		changes := []string{tableChange("a", appendSnapshot(1)), tableChange("b", setProperty("k", "1")), tableChange("b", setProperty("k", "2"))}
+		s.must(204, s.commitTransaction(changes))
+		files := s.metadataFiles()
+
+		s.must(204, s.commitTransaction(changes)) // the handler rolls back, and the guard checks the tables
+		testkit.Wait(t, "the intermediate file's deletion", func() bool { return slices.Equal(s.metadataFiles(), files) })
+	})
 }
 
 // A commit that is sent several times at once is applied once, and every response is a success.

@@ -8,11 +8,13 @@ import (
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
+	"github.com/onceberg/onceberg/commitcheck"
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 	"github.com/onceberg/onceberg/internal/metadata/history"
 	"github.com/onceberg/onceberg/internal/metadata/tables"
 	"github.com/onceberg/onceberg/internal/work"
+	"github.com/onceberg/onceberg/runtime"
 )
 
 // commitTransaction commits changes to several tables atomically.
@@ -42,10 +44,6 @@ func (c *Catalog) commitTransaction(ctx context.Context, _ generated.CommitTrans
 // the whole transaction was. If some of its updates are then no longer in effect, the error has
 // kind fault.StateUnknown, because a 4xx would make clients delete files that the tables use.
 func (c *Catalog) prepareCommits(ctx context.Context, tx *database.Tx, set *changeSet, commits []tableCommit) error {
-	stateUnknown := func(cause error) error {
-		return fault.Wrap(cause, fault.StateUnknown,
-			"This transaction was already applied, but some of its updates are no longer in effect")
-	}
 	if err := c.readBases(ctx, tx, set); err != nil {
 		return err
 	}
@@ -59,7 +57,7 @@ func (c *Catalog) prepareCommits(ctx context.Context, tx *database.Tx, set *chan
 			}
 			if repeated || found {
 				// Keep only the text: a wrapped 4xx would become the response.
-				return stateUnknown(errors.New(err.Error()))
+				return c.prepareRepeat(ctx, set, errors.New(err.Error()))
 			}
 		}
 		if err != nil {
@@ -69,9 +67,43 @@ func (c *Catalog) prepareCommits(ctx context.Context, tx *database.Tx, set *chan
 		repeated, changed = repeated || result.Repeated, changed || result.Changed
 	}
 	if repeated && changed {
-		return stateUnknown(nil)
+		return c.prepareRepeat(ctx, set, nil)
 	}
 	return nil
+}
+
+// prepareRepeat turns an applied transaction into a no-op if all of its updates are in effect. A
+// change without a snapshot, such as a new column, fails its own requirements the second time.
+func (c *Catalog) prepareRepeat(ctx context.Context, set *changeSet, cause error) error {
+	inEffect, err := isInEffect(runtime.RawBody(ctx), set)
+	// If baseIn has written a file, only a rollback deletes it.
+	hasWritten := slices.ContainsFunc(set.changes, func(ch change) bool { return ch.next != nil && !ch.needsWrite })
+	if !inEffect || hasWritten {
+		return fault.Wrap(cmp.Or(err, cause), fault.StateUnknown,
+			"This transaction was already applied, but some of its updates are no longer in effect")
+	}
+	set.changes = nil
+	for i, id := range set.ids {
+		set.add(id, change{base: set.read[i]})
+	}
+	return nil
+}
+
+// isInEffect reports whether the tables that readBases loaded reflect every update in a transaction.
+func isInEffect(transaction []byte, set *changeSet) (bool, error) {
+	request, err := commitcheck.ParseTransaction(transaction)
+	if err != nil {
+		return false, err
+	}
+	found, err := request.Resolve(func(ch commitcheck.Change) ([]byte, error) {
+		id := entry.Identifier{Namespace: ch.Namespace, Name: ch.Name}
+		i, ok := slices.BinarySearchFunc(set.ids, id, entry.CompareIdentifiers)
+		if !ok || set.bases[i].Table == nil {
+			return nil, nil
+		}
+		return set.bases[i].Table.Metadata, nil
+	})
+	return found.InEffect, err
 }
 
 // anyApplied reports whether any of the commits that follow a rejected one was applied before. If
