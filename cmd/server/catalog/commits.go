@@ -35,8 +35,18 @@ func (c *Catalog) updateTable(ctx context.Context, _ generated.UpdateTableInput)
 	if err != nil {
 		return nil, err
 	}
+	// Anyone who knows a table's UUID can repeat its creation, and would get its current metadata.
+	if result.Repeated && commit.Creates() && !c.maySeeTable(ctx, commit.id) {
+		return nil, responseError(fault.New(fault.StateUnknown, "This commit may already have been applied, but you may not read the table"))
+	}
 	summarizeTableForReplay(ctx, commit.id, result.Table, false)
 	return commitResult(ctx, result.Table), nil
+}
+
+// maySeeTable reports whether the caller has a permission that exposes a table's metadata.
+func (c *Catalog) maySeeTable(ctx context.Context, id entry.Identifier) bool {
+	accesses := []Access{{ActionRead, kindTable, id.Namespace, id.Name}, {ActionWrite, kindTable, id.Namespace, id.Name}}
+	return c.authorizer == nil || c.checkAny(ctx, runtime.Principal(ctx), accesses) == nil
 }
 
 // commitResult returns the response for a committed table, and sets the ETag header.

@@ -33,6 +33,9 @@ func (c *Catalog) Reconcile(ctx context.Context, req *runtime.Request) (runtime.
 		}
 		result, t, err := c.findCommit(ctx, commit.Commit, current)
 		if result == runtime.ReconcileApplied && req.Operation.ID == "updateTable" {
+			if commit.Creates() && !c.maySeeTable(ctx, commit.id) { // see updateTable
+				return runtime.ReconcileUnknown, nil, nil
+			}
 			summarizeTableForReplay(ctx, commit.id, t, false)
 			return result, commitResult(ctx, t), nil
 		}

@@ -98,6 +98,58 @@ func TestRepeatedCreate(t *testing.T) {
 	s.mustFail(notInEffect, s.post(tablePath("t"), body))
 }
 
+// A table's UUID is no secret, because its default location contains it.
+func TestRepeatedCreateNeedsPermissionToSeeTable(t *testing.T) {
+	t.Parallel()
+	// Everyone may create tables, and each principal also has the action that it is named after.
+	rules := &authorizer{allow: func(principal string, a catalog.Access) (bool, error) {
+		return principal == "owner" || a.Action == catalog.ActionCreate || string(a.Action) == principal, nil
+	}}
+	for name, c := range map[string]struct {
+		mode   runtime.Mode
+		isLost bool
+	}{
+		"keys ignored":  {},
+		"transactional": {mode: runtime.ModeTransactional},
+		"two-phase":     {mode: runtime.ModeTwoPhase},
+		"lost attempt":  {mode: runtime.ModeTwoPhase, isLost: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			config := newConfig(t, catalog.Config{}, "sqlite")
+			records := newRecords(t, config.DB, c.mode)
+			if c.isLost {
+				records = lostAttempts{records}
+			}
+			h, _ := newHandler(t, config, c.mode, records, rules)
+			s := server{t: t}
+			creation := createCommit(testUUID, config.Warehouse+"/ns/t")
+			onlyUUID := `{"requirements":[{"type":"assert-create"}],"updates":[{"action":"assign-uuid","uuid":"` + testUUID + `"}]}`
+			s.must(200, send(h, "owner", "POST", "/v1/namespaces", `{"namespace":["ns"]}`))
+			s.must(200, send(h, "owner", "POST", tablePath("t"), creation))
+
+			for principal, want := range map[string]outcome{
+				"read": {status: 200}, "write": {status: 200}, "create": serverError("CommitStateUnknownException"),
+			} {
+				for _, body := range []string{creation, onlyUUID} {
+					key := newKey()
+					for _, headers := range [][]string{nil, nil, key, key} {
+						if r := send(h, principal, "POST", tablePath("t"), body, headers...); !want.matches(r) {
+							t.Errorf("%s with headers %q: got %d %s, want %v", principal, headers, r.status, r.text, want)
+						}
+					}
+				}
+			}
+
+			if c.mode != "" && !c.isLost { // a key still gets its creator the original response
+				own, key := createCommit("2"+testUUID[1:], config.Warehouse+"/ns/own"), newKey()
+				s.must(200, send(h, "create", "POST", tablePath("own"), own, key...))
+				s.must(200, send(h, "create", "POST", tablePath("own"), own, key...))
+			}
+		})
+	}
+}
+
 // The catalog recognises a repeated transaction by the snapshot that it added to one of its
 // tables.
 func TestRepeatedTransaction(t *testing.T) {
