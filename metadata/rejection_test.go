@@ -90,6 +90,24 @@ func (s *storedTable) maintain(ctx context.Context, n int) {
 	}
 }
 
+func TestLogDecidesCreationWithoutUUID(t *testing.T) {
+	t.Parallel()
+	s := newStoredTable(t.Context(), 2)
+	s.maintain(t.Context(), 3)
+	create := func(id int) error {
+		return s.commit(t.Context(), must(metadata.ParseCommit(fmt.Appendf(nil, `{
+			"requirements": [{"type": "assert-create"}],
+			"updates": [{"action": "add-snapshot",
+				"snapshot": {"snapshot-id": %d, "sequence-number": 1, "manifest-list": "%[1]d.avro", "timestamp-ms": 1}}]}`, id))))
+	}
+	if err := create(999); status(0, err) != 409 {
+		t.Errorf("creation with another snapshot: got %v, want 409", err)
+	}
+	if err := create(1); !isStateUnknown(nil, err) {
+		t.Errorf("creation with the expired snapshot: got %v, want state unknown", err)
+	}
+}
+
 func TestLogSearchCost(t *testing.T) {
 	t.Parallel()
 	const appends, oldestInLog, roundTrip = 60, 10, 100 * time.Millisecond

@@ -62,10 +62,12 @@ func (c *Commit) EvidenceIn(t *Table) (Evidence, error) {
 	}
 
 	found, err := c.Check(t)
+	// Without a UUID, Check also keeps the files of a creation whose snapshot may merely have expired.
+	isIdentifiedCreation := c.Creates() && (c.hasUpdate("assign-uuid") || c.quickEvidence(version) == Present)
 	switch {
 	case err != nil:
 		return Inconclusive, err
-	case found.State == commitcheck.Applied, found.Partial, found.KeepFiles && c.Creates():
+	case found.State == commitcheck.Applied, found.Partial, found.KeepFiles && isIdentifiedCreation:
 		return Present, nil
 	case found.KeepFiles:
 		return Inconclusive, nil
