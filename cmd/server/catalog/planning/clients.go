@@ -124,6 +124,22 @@ func checkDeleteKeys(keys []int, data *entry) error {
 	return nil
 }
 
+// isNeedlessImport reports whether a data file may lack a partition column, and PyIceberg's filter
+// rules out its partition. PyIceberg can't read such a file in a null or NaN partition.
+//
+// A file that has the columns is always readable, and may match despite its partition: add_files
+// puts files without statistics in the null partition.
+func (p *Plan) isNeedlessImport(e *entry) bool {
+	if p.source.Client != PyIceberg || e.file.ContentType() != iceberg.EntryContentData ||
+		p.filter.root.mayMatch(e.spec.arrowEvaluator(e.partition), false) {
+		return false
+	}
+	counts, sizes := e.file.ValueCounts(), e.file.ColumnSizes()
+	return slices.ContainsFunc(e.spec.fields, func(f *partitionField) bool {
+		return f.Transform == iceberg.IdentityTransform{} && counts[f.SourceID()] == 0 && sizes[f.SourceID()] == 0
+	})
+}
+
 // safePartitionValues returns how many of a data file's partition values can safely be sent to the
 // client.
 //

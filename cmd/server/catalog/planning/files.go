@@ -160,6 +160,9 @@ func (p *Plan) selectEntry(m manifest, spec *partitioning, read iceberg.Manifest
 		return nil
 	}
 	e := &entry{file: file, spec: spec, stats: stats, partition: partition, sequence: read.SequenceNum()}
+	if p.isNeedlessImport(e) {
+		return nil
+	}
 	if m.Version() == 1 {
 		e.sequence = 0
 	}

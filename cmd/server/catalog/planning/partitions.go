@@ -136,6 +136,19 @@ func (p *partitioning) partitionEvaluator(values map[int]any, cautious bool) eva
 	})
 }
 
+// arrowEvaluator is like partitionEvaluator, but treats inequalities as PyIceberg's row filter
+// does: neither null nor NaN matches one, and only NaN matches its negation.
+func (p *partitioning) arrowEvaluator(values map[int]any) evaluator {
+	evaluate := p.partitionEvaluator(values, false)
+	return func(c *comparison) outcomes {
+		possible := evaluate(c)
+		if field := p.identityOf(c.column.ID); field != nil && !possible.match && !possible.fail {
+			possible.fail = rangeOfValue(field.valueType, values[field.FieldID]).nan
+		}
+		return possible
+	}
+}
+
 func (p *partitioning) evaluator(rangeOf func(position int) valueRange) evaluator {
 	return func(c *comparison) outcomes {
 		possible := anyOutcome

@@ -139,6 +139,8 @@ func writerForms() map[string]writerForm {
 		double    = edits{`"string"`, `"double"`}
 		onlyNaN   = nullValue.and("true", "false")
 		deniesNaN = edits{`{"name":"lower_bound"`, `{"name":"contains_nan","type":"boolean"},{"name":"lower_bound"`, "true", `true,"contains_nan":false`}
+		imported  = edits{`"key":1`, `"key":2`}
+		onlySizes = edits{"value_counts", "column_sizes"}
 		belowB    = predicate("lt", "c", `,"value":"b"`)
 		aboveOne  = predicate("gt", "c", `,"value":1`)
 	)
@@ -179,6 +181,13 @@ func writerForms() map[string]writerForm {
 		"null among values, <": {data: nullValue, deletes: nullValue, filter: belowB},
 		"NaN among values, >":  {table: double, data: nan, deletes: nan, filter: aboveOne},
 		"only null deletes, <": {list: edits{listedDeletes, strings.ReplaceAll(listedDeletes, `"a"`, "null")}, data: nullValue, deletes: nullValue, filter: belowB},
+
+		"imported null, <":       {data: imported.and(nullValue...), filter: belowB, want: noFiles},
+		"imported null, not >":   {table: double, data: imported.and(nullValue...), deletes: nullValue, filter: `{"type":"not","child":` + aboveOne + "}", want: noFiles},
+		"imported NaN, >":        {table: double, data: imported.and(nan...), deletes: nan, filter: aboveOne, want: noFiles},
+		"imported NaN, not >":    {table: double, data: imported.and(nan...), deletes: nan, filter: `{"type":"not","child":` + aboveOne + "}"},
+		"imported null, Java, <": {data: imported.and(nullValue...), deletes: nullValue, filter: belowB, isForJava: true},
+		"null with a size, <":    {data: onlySizes.and(nullValue...), deletes: imported.and(nullValue...), filter: belowB},
 
 		"binary as a string":         {table: binary, filter: predicate("eq", "c", `,"value":"61"`)},
 		"binary in both forms":       {table: binary, deletes: equality.and(asBytes...)},
