@@ -203,7 +203,7 @@ func (k *keyedRequest) respondFromRecord(record *store.Record) (done bool, err e
 // migration from Middleware to Protect, only some nodes know the principal, so the same caller can
 // appear with and without one.
 func (k *keyedRequest) mayDifferOnlyByPosition(record *store.Record) bool {
-	if record.Binding.Request != k.key.Claim.Binding.Request {
+	if record.Binding.Request != k.key.Claim.Binding.Request || !binding.HasSamePath(record.Binding, k.r, k.state.op.ID) {
 		return false
 	}
 	if k.state.position.IsBeforeAuthentication() {

@@ -219,7 +219,8 @@ func (g *Guard) mayBeApplied(r *http.Request, op *Operation, key string) (bool, 
 		return false, nil
 	}
 	wasRejected := record.Final() && httpmsg.IsClientError(record.Outcome.Status)
-	return binding.HasSamePath(record.Binding, r, op.ID) && !wasRejected, nil
+	// The paths can't be compared, because middleware may have rewritten the one in the record.
+	return binding.HasSameOperation(record.Binding, op.ID) && !wasRejected, nil
 }
 
 // copyChallenge forwards a denied subrequest's WWW-Authenticate header to the caller.

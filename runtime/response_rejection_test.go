@@ -32,7 +32,7 @@ func TestRejectedRetry(t *testing.T) {
 			"not applied":       {commit, commit, 429, nil, 403},
 			"503 is no proof":   {commit, commit, 503, nil, 500},
 			"other principal":   {commit, request{path: tablePath, user: "eve"}, 200, nil, 403},
-			"other table":       {commit, request{path: tablePath + "2", user: "alice"}, 200, nil, 403},
+			"other path":        {commit, request{path: tablePath + "2", user: "alice"}, 200, nil, 500},
 			"no commit":         {drop, drop, 200, nil, 403},
 		} {
 			var refusal error

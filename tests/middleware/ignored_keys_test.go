@@ -69,3 +69,22 @@ func TestProtectWarnsAboutIgnoredKey(t *testing.T) {
 		})
 	}
 }
+
+// The record has the rewritten path, while the outer layer sees the one that the client sent.
+func TestRejectedRetryOnRewrittenPathIsUnknown(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		e := echo4.New()
+		e.Pre(middleware.Rewrite(map[string]string{"^/v1/*": "/catalog/v1/$1"}))
+		e.Use(echo4.WrapMiddleware(onlyAlice(401)))
+		echov4.Protect(e, guardOn(t, newRecords(t), runtime.Config{}))
+		e.Any("/catalog/v1/*", echo4.WrapHandler(&stubCatalog{}))
+		key := newKey()
+		if got := serve(e, newRequest(updateTable, key, []byte(keylessAppend), "Authorization", "alice")); got.Code != 200 {
+			t.Fatalf("commit returned %d %s, want 200", got.Code, got.Body)
+		}
+
+		retry := serve(e, newRequest(updateTable, key, []byte(keylessAppend), "Authorization", "expired"))
+		wantError(t, retry, 500, runtime.TypeStateUnknown)
+	})
+}

@@ -23,6 +23,11 @@ func HasSamePath(stored store.Binding, r *http.Request, operationID string) bool
 	return sameOperation && normalizePath(storedPath) == normalizePath(path)
 }
 
+// HasSameOperation reports whether a binding matches an operation, or doesn't name one.
+func HasSameOperation(stored store.Binding, operationID string) bool {
+	return stored.Operation == "" || strings.HasPrefix(stored.Operation, operationID+" ")
+}
+
 // FullPath returns a request's path, including any base path removed by http.StripPrefix. It is
 // escaped to ASCII, which every database accepts.
 func FullPath(r *http.Request) string {
