@@ -52,14 +52,26 @@ func (x *exchange) commitTarget() string {
 }
 
 // trackKeylessCommit tracks a keyless commit under its recovery.RouteID if its engine deletes files
-// after any error, so that the rejection of a repeat can wait for it. It returns a function that
-// stops tracking, or nil for any other request.
-func (g *Guard) trackKeylessCommit(r *http.Request, op *Operation) (untrack func()) {
+// after any error, so that the rejection of a repeat can wait for it. It returns nil for any
+// other request.
+func (g *Guard) trackKeylessCommit(r *http.Request, op *Operation) *trackedCommit {
 	isKeylessCommit := op.StateUnknown && r.Header.Get(op.KeyHeader) == ""
 	if !isKeylessCommit || !recovery.ClientOf(r.Header).DeletesAfterAnyError {
 		return nil
 	}
+	// Protect and each mounted API add an outer layer. A commit tracked twice would wait for itself.
+	outer := pendingResponseOf(r.Context())
+	if outer != nil && outer.guard == g && outer.tracked != nil && outer.isFor(r) {
+		return outer.tracked
+	}
 	id := recovery.RouteID(r)
 	g.commits.Start(id)
-	return sync.OnceFunc(func() { g.commits.Finish(id, recovery.CommitHistory{}) })
+	untrack := sync.OnceFunc(func() { g.commits.Finish(id, recovery.CommitHistory{}) })
+	return &trackedCommit{route: id, untrack: untrack}
+}
+
+// trackedCommit is shared by a request's outer layers, which may see different paths.
+type trackedCommit struct {
+	route   recovery.CommitID
+	untrack func()
 }

@@ -31,6 +31,8 @@ type pendingResponse struct {
 	header http.Header
 	// previous is the state from the previous pass, if any.
 	previous nextPass
+	// tracked is optional; see trackKeylessCommit.
+	tracked *trackedCommit
 	// hasHandlerPanic is true if the inner layer propagated a handler's panic to the middleware.
 	hasHandlerPanic atomic.Bool
 

@@ -47,11 +47,11 @@ func (g *Guard) serveOuterLayer(
 			lifetime:   ctx,
 			header:     w.Header().Clone(),
 			previous:   pass,
+			tracked:    g.trackKeylessCommit(r, op),
 		},
-		untrack: g.trackKeylessCommit(r, op),
 	}
-	if outer.untrack != nil {
-		defer outer.untrack()
+	if outer.pending.tracked != nil {
+		defer outer.pending.tracked.untrack()
 	}
 	if hasReturned := outer.runMiddleware(server); !hasReturned {
 		return false
@@ -74,7 +74,6 @@ type outerWriter struct {
 	op                  *Operation
 	r                   *http.Request
 	ctx                 context.Context // r's context plus the pending response
-	untrack             func()          // optional; see trackKeylessCommit
 
 	pending  pendingResponse
 	target   writeTarget

@@ -110,9 +110,9 @@ func (w *outerWriter) sendRejection(status int) {
 		return
 	}
 	// The first attempt may still be in authentication, and go on to succeed.
-	if w.untrack != nil && status == http.StatusForbidden {
-		w.untrack()
-		w.pending.guard.commits.Await(w.ctx, recovery.RouteID(w.r))
+	if tracked := w.pending.tracked; tracked != nil && status == http.StatusForbidden {
+		tracked.untrack()
+		w.pending.guard.commits.Await(w.ctx, tracked.route)
 	}
 
 	isSuccess, err := x.checkRejectionStatus(status)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	echo4 "github.com/labstack/echo/v4"
 	echo5 "github.com/labstack/echo/v5"
@@ -78,4 +79,32 @@ func TestKeylessCreateErrorReachesEcho(t *testing.T) {
 			wantResponse(t, send(server, request, ""), 409, `{"message":"exists"}`, false)
 		}
 	}
+}
+
+// A 403 waits for DuckDB's first attempt, which is still in middleware. With several outer layers,
+// which may see different paths, it must not also wait for itself.
+func TestForbiddenCommitDoesNotWaitForItself(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		e, guard := echo4.New(), guardOn(t, newRecords(t), runtime.Config{})
+		slow := checkWith(func(*http.Request) int { time.Sleep(time.Second); return 0 })
+		e.Use(echo4.WrapMiddleware(onlyAlice(403)), echo4.WrapMiddleware(slow))
+		echov4.Protect(e, guard)
+		generated.Register(e, generated.API{UpdateTable: func(context.Context, generated.UpdateTableInput) (*generated.CommitTableResponse, error) {
+			return &generated.CommitTableResponse{MetadataLocation: "m.json", Metadata: generated.TableMetadata("{}")}, nil
+		}}, guard)
+		server := runtime.Protect(http.StripPrefix("/api", e), guard)
+		commit := func(token string) int {
+			r := newRequest(updateTable, "", []byte(keylessAppend), "User-Agent", "duckdb/v1.5.5", "Authorization", token)
+			r.URL.Path, r.RequestURI = "/api"+r.URL.Path, "/api"+r.URL.Path
+			return serve(server, r).Code
+		}
+
+		go commit("alice")
+		synctest.Wait()
+		start := time.Now()
+		if got := commit("revoked"); got != 204 || time.Since(start) > 2*time.Second {
+			t.Errorf("the retry returned %d after %s, want 204 after about 1s", got, time.Since(start))
+		}
+	})
 }
