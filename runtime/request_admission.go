@@ -45,7 +45,9 @@ func (x *exchange) callWatched(h Handler, a *attempt, r *http.Request) error {
 // replaces it if it would mislead the client.
 func (x *exchange) checkOrigin(ctx context.Context, a *attempt) {
 	var found admission.Result
-	if a.request != nil && a.reason == "" && x.g.store != nil {
+	// A login sends its secret in the body, so its success doesn't vouch for callers without a token.
+	isLogin := x.state.op.OAuthErrors && !x.state.op.Idempotent && a.succeeded
+	if a.request != nil && a.reason == "" && x.g.store != nil && !isLogin {
 		found = x.admission(ctx).Classify(a.forAdmission())
 	}
 	if found.Origin != admission.FromHandler {

@@ -67,6 +67,34 @@ func TestPrincipalDoesNotVouchForAnonymousCallers(t *testing.T) {
 	})
 }
 
+// Echo's KeyAuth, among others, answers a missing token with 400.
+func TestLoginDoesNotVouchForAnonymousCallers(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const login = "POST /v1/oauth/tokens"
+		mux := muxOf(onlyAlice(400)(&stubCatalog{}))
+		mux.HandleFunc(login, func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "{}") })
+		server := runtime.Protect(mux, newGuard(t, runtime.Config{Mode: runtime.ModeTransactional}))
+		wantResponse(t, send(server, login, ""), 200, "{}", false)
+
+		key := newKey()
+		wantResponse(t, send(server, purge, key), 400, "", false)
+		wantResponse(t, send(server, purge, key, "Authorization", "alice"), 204, "", false)
+	})
+}
+
+func TestKeyedOperationWithOAuthErrorsIsNotALogin(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		op := keyed(http.MethodPost, "/v1/jobs", http.StatusCreated, nil)
+		op.OAuthErrors = true
+		server := runtime.Protect(onlyAlice(302)(statusHandler(201)), guardOn(t, newRecords(t), runtime.Config{}), op)
+		key := newKey()
+		wantResponse(t, send(server, startJob, key, "Authorization", "expired"), 302, "", false)
+		wantResponse(t, send(server, startJob, key, "Authorization", "alice"), 201, "", false)
+	})
+}
+
 // The guard skips the load before a drop only for callers who have yet to be authenticated.
 func TestDropWithPrincipalLoadsTableDespiteSingleUseTokens(t *testing.T) {
 	t.Parallel()
