@@ -32,7 +32,7 @@ func (r *Recovery) checkReplayWithRule(h *History, o *store.Outcome) (check Repl
 	note := outcome.NoteOf(o)
 	isIncomplete := r.isRecordIncomplete(o, note)
 	_, path := r.objectPaths()
-	check.Subrequest = r.loadForReplay(path, isIncomplete, func(found subrequest.Response) bool { return r.isFirstCaller(h, note, found) })
+	check.Subrequest = r.loadForReplay(h, note, path, isIncomplete)
 
 	facts := r.replayFacts(h, o, note, check.Subrequest)
 	facts.IsIncomplete = isIncomplete
@@ -86,7 +86,7 @@ func hasPropertiesOf(namespace, response httpmsg.Object) bool {
 
 // loadForReplay loads the object at path if that is needed to authorize the caller or to complete
 // the record.
-func (r *Recovery) loadForReplay(path string, isIncomplete bool, isFirstCaller func(subrequest.Response) bool) (found subrequest.Response) {
+func (r *Recovery) loadForReplay(h *History, note outcome.Note, path string, isIncomplete bool) (found subrequest.Response) {
 	isAuthorized := r.isAuthorized()
 	if isIncomplete {
 		found = r.Subrequests.GetWithCredentials(cmp.Or(path, iceberg.NamespacesPath))
@@ -97,14 +97,20 @@ func (r *Recovery) loadForReplay(path string, isIncomplete bool, isFirstCaller f
 	if isAuthorized || found.Result != verdict.ReadFound || !r.mayHaveSkippedAuthorization() {
 		return found
 	}
-	// The first caller has already been sent the stored response, so only newer data needs a
-	// further check.
-	if !isIncomplete && isFirstCaller(found) {
+	// Another principal gets nothing, and the first caller has already been sent the stored
+	// response, so only newer data needs a further check.
+	caller := r.callerOf(h, note, found)
+	if caller == verdict.OtherPrincipal || caller == verdict.FirstCaller && !isIncomplete {
 		return found
 	}
-	// Without recognized credentials, everyone looks like the first caller.
-	isIdentified := len(r.Caller.Credentials()) > 0
-	return r.loadThroughMiddleware(path, found, isIdentified && isFirstCaller(found))
+	// Authentication may have removed the token, and would then reject the load for lacking it.
+	hasCredentials := len(r.Caller.Credentials()) > 0
+	if identity.Principal(r.HTTP.Context()) != "" && !hasCredentials {
+		return found
+	}
+	// Without a principal or recognized credentials, everyone looks like the first caller.
+	isIdentified := hasCredentials || note.Principal != "" && found.Principal != ""
+	return r.loadThroughMiddleware(path, found, isIdentified && caller == verdict.FirstCaller)
 }
 
 // loadThroughMiddleware repeats the load that returned found, this time from the server's entry
@@ -143,10 +149,7 @@ func (r *Recovery) mayHaveSkippedAuthorization() bool {
 
 	p := r.Position
 	hasEnteredAtRouter := p.Entry != nil && p.Entry.Server != nil && entry.HTTPServerOf(r.HTTP) != nil
-	hasSkipped := p.Inner != nil || hasEnteredAtRouter
-	// Authentication may have removed the token, and would then reject the load for lacking it.
-	mayLackToken := identity.Principal(r.HTTP.Context()) != "" && len(r.Caller.Credentials()) == 0
-	return hasSkipped && !mayLackToken
+	return p.Inner != nil || hasEnteredAtRouter
 }
 
 // isAuthorized reports whether Config.Authorize replaces the subrequest before a replay.
