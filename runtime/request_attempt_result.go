@@ -71,9 +71,13 @@ func (a *attempt) reportsSuccess() bool { return a.succeeded && !a.isSilent }
 // behind the guard signals that it couldn't commit. It ignores the harmless error that Echo returns
 // when a body is written to a 204.
 func (a *attempt) failsAfterSuccess() bool {
-	// Such a redirect is the error handler's own response to the returned error.
-	if httpmsg.IsRedirect(a.status) && a.followsError {
-		return a.hasLaterFailure
+	// A redirect may be the error handler's own response to the returned error. Echo's RequestLogger
+	// calls that handler before it returns the error, so their order doesn't always show this.
+	if httpmsg.IsRedirect(a.status) {
+		status, _ := entry.RouterStatus(a.state.cause)
+		if a.followsError || status == a.status {
+			return a.hasLaterFailure
+		}
 	}
 	hasReturnedError := a.state.cause != nil && !errors.Is(a.state.cause, http.ErrBodyNotAllowed)
 	return a.hasLaterFailure || hasReturnedError
