@@ -189,6 +189,10 @@ func (k *keyedRequest) respondFromRecord(record *store.Record) (done bool, err e
 		return true, k.g.overrideRejection(k.r, k.state.op, k.keyReusedError())
 	}
 	if !same || !binding.HasSameTenant(record.Binding.Operation, k.entryRequest()) {
+		// A guard without an entry point binds the key to the headers that middleware has set.
+		if same && binding.HasSameTenant(record.Binding.Operation, k.r) {
+			return true, k.g.overrideRejection(k.r, k.state.op, k.keyReusedError())
+		}
 		return true, k.keyReusedError()
 	}
 	if !record.Final() {

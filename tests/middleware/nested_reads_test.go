@@ -38,3 +38,21 @@ func TestRejectedRetryAfterNestedReadIsUnknown(t *testing.T) {
 		wantError(t, retry, 500, runtime.TypeStateUnknown)
 	})
 }
+
+// Without Protect, the key is bound to middleware's header, as it was in 0.14 after a nested read.
+func TestCommitBoundToMiddlewareTenantIsNotRejected(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		guard := guardOn(t, newRecords(t), runtime.Config{})
+		api := generated.Handler(existingTable, guard)
+		server := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			r.Header.Set("X-Tenant-Id", "sales")
+			api.ServeHTTP(w, r)
+		})
+		key := newKey()
+		serve(server, newRequest(updateTable, key, []byte(keylessAppend)))
+
+		retry := serve(runtime.Protect(server, guard), newRequest(updateTable, key, []byte(keylessAppend)))
+		wantError(t, retry, 500, runtime.TypeStateUnknown)
+	})
+}
