@@ -34,6 +34,7 @@ type Guard struct {
 	served            servedOperations
 	hasWarned         atomic.Bool // see warnAboutPosition
 	hasIgnoredKey     atomic.Bool // see warnAboutIgnoredKeys
+	lacksPrincipal    atomic.Bool // see warnAboutPrincipal
 	hasOtherSeparator atomic.Bool // see warnAboutSeparator
 	reportedUnused    sync.Map    // by operation ID; see reportUnusedTransaction
 	usingTransaction  sync.Map    // by *Operation; see mayBypassTransaction
