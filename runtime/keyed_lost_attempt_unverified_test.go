@@ -87,6 +87,9 @@ func TestCreateAsSelectIsNotRepeatedAfterRename(t *testing.T) {
 		catalog.status = 200
 		catalog.readStatus = 404 // the table was created, and then renamed
 		server.send(create).wantError(500, runtime.TypeStateUnknown)
+		if catalog.runs != 1 {
+			t.Errorf("the handler ran %d times, want 1", catalog.runs)
+		}
 	})
 }
 

@@ -18,8 +18,12 @@ func TestVolatileStoreDoesNotRepeatDropAfterRestart(t *testing.T) {
 		drop := request{method: http.MethodDelete, path: tablePath, key: newKey()}
 		sleep(time.Minute)
 		server := newServer(t, nil, func(cfg *runtime.Config) { cfg.Volatile = true })
-		server.http = runtime.Protect(&smallCatalog{status: 204, readStatus: 200, table: tableWith(7)}, server.guard)
+		catalog := &smallCatalog{status: 204, readStatus: 200, table: tableWith(7)}
+		server.http = runtime.Protect(catalog, server.guard)
 		server.send(drop).wantError(500, runtime.TypeStateUnknown)
+		if catalog.runs != 0 {
+			t.Errorf("the handler ran %d times, want 0", catalog.runs)
+		}
 	})
 }
 

@@ -210,11 +210,23 @@ func TestRerunAfterFailedCommitSucceeds(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		guard := guardOn(t, newRecords(t), runtime.Config{})
-		server := jobServer(guard, http.StatusCreated, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+		runs := 0
+		handler := jobHandler(guard, func(w http.ResponseWriter, _ *http.Request) error {
+			runs++
+			w.WriteHeader(http.StatusCreated)
+			return nil
+		})
+		rerun := interceptor(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 			serve(next, r)
 			next.ServeHTTP(w, r)
 		})
-		wantResponse(t, serve(server, newRequest(startJob, newKey(), nil)), 201, "", false)
+		server := runtime.Protect(rerun.onFirstMutation(handler), guard, jobOperation)
+		key := newKey()
+		wantResponse(t, serve(server, newRequest(startJob, key, nil)), 201, "", false)
+		wantResponse(t, serve(server, newRequest(startJob, key, nil)), 201, "", true)
+		if runs != 2 {
+			t.Errorf("the handler ran %d times, want 2: the rolled-back run and its rerun", runs)
+		}
 	})
 }
 
@@ -244,7 +256,9 @@ func TestRolledBackRerunAfterStoreErrorIsNotReplayed(t *testing.T) {
 		key := newKey()
 		serve(server, newRequest(startJob, key, nil))
 
-		if got := serve(server, newRequest(startJob, key, nil)); got.Header().Get("Idempotency-Replayed") != "" {
+		got := serve(server, newRequest(startJob, key, nil))
+		wantError(t, got, 500, runtime.TypeStateUnknown)
+		if got.Header().Get("Idempotency-Replayed") != "" {
 			t.Errorf("retry replayed %d, want no replay", got.Code)
 		}
 	})

@@ -98,6 +98,10 @@ func TestTokenIsNotAcceptedWithoutItsProof(t *testing.T) {
 	alice.Entered.Header.Set("DPoP", "proof")
 	alice.NoteAccepted()
 	equal(t, "IsAccepted without the proof", newCaller(alice.Recent, "alice").IsAccepted(), false)
+
+	again := newCaller(alice.Recent, "alice")
+	again.Entered.Header.Set("DPoP", "proof")
+	equal(t, "IsAccepted with the proof", again.IsAccepted(), true)
 }
 
 func TestOnlyOldestCallersAreEvicted(t *testing.T) {
