@@ -5,9 +5,11 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	echo4 "github.com/labstack/echo/v4"
 
@@ -226,6 +228,37 @@ func TestRerunAfterFailedCommitSucceeds(t *testing.T) {
 		wantResponse(t, serve(server, newRequest(startJob, key, nil)), 201, "", true)
 		if runs != 2 {
 			t.Errorf("the handler ran %d times, want 2: the rolled-back run and its rerun", runs)
+		}
+	})
+}
+
+// Middleware starts a second run while the first is still in the handler. If the guard lost track
+// of either, the commit would look unfinished forever, and its rejected resend would wait for it.
+func TestOverlappingRerunsBothFinish(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		commit := func(token string) *http.Request {
+			return newRequest(updateTable, "", []byte(keylessAppend), "User-Agent", "duckdb/v1.5.5", "Authorization", token)
+		}
+		hedge := interceptor(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+			var first sync.WaitGroup
+			first.Go(func() { serve(next, r) })
+			<-time.After(time.Second)
+			next.ServeHTTP(w, commit("alice").WithContext(r.Context()))
+			first.Wait()
+		})
+		before := func(next http.Handler) http.Handler { return onlyAlice(403)(hedge.onFirstMutation(next)) }
+		slow := remoteCheck(2*time.Second, func(*http.Request) int { return 0 })
+		catalog := &stubCatalog{}
+		server := aroundMux(guardOn(t, newRecords(t), runtime.Config{}), before, slow(catalog))
+		if got := serve(server, commit("alice")); got.Code != 200 || catalog.mutations.Load() != 2 {
+			t.Fatalf("commit returned %d after %d runs, want 200 after 2", got.Code, catalog.mutations.Load())
+		}
+
+		<-time.After(10 * time.Second) // one run finishes in the background
+		start := time.Now()
+		if got := serve(server, commit("revoked")); got.Code != 204 || time.Since(start) != 0 {
+			t.Errorf("the resend returned %d after %s, want 204 at once", got.Code, time.Since(start))
 		}
 	})
 }
