@@ -144,7 +144,7 @@ pin: ## pin cmd/server's library dependency to HEAD (run on main)
 RELEASES ?= all
 
 .PHONY: compat
-compat: deps $(if $(filter earlier,$(RELEASES)),,compat-generated) ## test compatibility with past RELEASES (all, latest or earlier)
+compat: deps $(if $(filter earlier older newer,$(RELEASES)),,compat-generated) ## test compatibility with past RELEASES (all, latest, earlier, older or newer)
 	@[ $(RELEASES) = latest ] || scripts/deps minio
 	go test -vet=off -tags compat -count=1 -timeout 1h ./cmd/server/tests/compat -releases $(RELEASES)
 

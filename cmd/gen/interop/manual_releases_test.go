@@ -13,8 +13,13 @@ import (
 func TestTasksOnEarlierStarters(t *testing.T) {
 	interop.SkipIfShort(t)
 	// List a release only if its starter's non-generated Go code changed, ignoring comments.
-	for _, commit := range []string{"b254ba2e", "01f9ed2d", "f070de08", "30f1069c", "a9880cc9", "9c27eaf5"} { // 0.6, 0.7, 0.9 to 0.12
-		t.Run(commit, func(t *testing.T) {
+	commits := []string{"b254ba2e", "01f9ed2d", "f070de08", "30f1069c", "a9880cc9", "9c27eaf5"} // 0.6, 0.7, 0.9 to 0.12
+	for i, commit := range commits {
+		half := "older" // each half has its own CI job
+		if i >= len(commits)/2 {
+			half = "newer"
+		}
+		t.Run(half+"-"+commit, func(t *testing.T) {
 			r := newReader(t)
 			r.InitWithRelease(commit)
 			r.UpgradeLibrary(interop.Root)

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -122,6 +123,12 @@ func testServerOfInit(t *testing.T, baseline release) {
 			// In these releases' suites, a case that disconnects can abort a parallel case's
 			// request.
 			arguments = append(arguments, "--parallel=1")
+		}
+		// Since 0.7, the suite waits 45 seconds before its late retries. The latest release covers
+		// that wait.
+		hasPause := slices.Index(baselineCommits, baseline.commit) >= slices.Index(baselineCommits, "01f9ed2d")
+		if hasPause && baseline.commit != latestCommit() {
+			arguments = append(arguments, "--pause=1s")
 		}
 		run(t, dir, baseline.binary("conform"), arguments...)
 	}

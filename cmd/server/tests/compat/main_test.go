@@ -21,14 +21,27 @@ const module = "github.com/onceberg/onceberg"
 // baselineCommits lists the releases that must stay compatible, oldest first.
 var baselineCommits = releases.Commits
 
-var selection = flag.String("releases", "all", "the releases to test: all, latest or earlier")
+var selection = flag.String("releases", "all", "the releases to test: all, latest, earlier, or the older or newer half of earlier")
 
 // latestCommit returns the commit of the latest release.
 func latestCommit() string { return releases.Latest() }
 
 // isSelected reports whether the -releases flag includes a release.
 func isSelected(commit string) bool {
-	return *selection == "all" || (*selection == "latest") == (commit == latestCommit())
+	return slices.Contains(selectionsOf(commit), *selection)
+}
+
+// selectionsOf returns the values of the -releases flag that include a release. The earlier releases
+// are split by age, because some tests need both 865bd0a and 86d6441, and skip without either.
+func selectionsOf(commit string) []string {
+	earlier := baselineCommits[:len(baselineCommits)-1]
+	switch {
+	case commit == latestCommit():
+		return []string{"all", "latest"}
+	case slices.Contains(earlier[len(earlier)/2:], commit):
+		return []string{"all", "earlier", "newer"}
+	}
+	return []string{"all", "earlier", "older"} // includes 99eff37, which has only stored data
 }
 
 // releaseOf returns a baseline. It skips the test if that release is not selected.
@@ -56,8 +69,8 @@ func forEachBaseline(t *testing.T, test func(t *testing.T, baseline release)) {
 }
 
 func TestMain(m *testing.M) {
-	if flag.Parse(); !slices.Contains([]string{"all", "latest", "earlier"}, *selection) {
-		fmt.Fprintf(os.Stderr, "-releases is %q; want all, latest or earlier\n", *selection)
+	if flag.Parse(); !slices.Contains([]string{"all", "latest", "earlier", "older", "newer"}, *selection) {
+		fmt.Fprintf(os.Stderr, "-releases is %q; want all, latest, earlier, older or newer\n", *selection)
 		os.Exit(2)
 	}
 	os.Unsetenv("ONCEBERG_SPEC_DIR") // baseline servers reject unknown variables
