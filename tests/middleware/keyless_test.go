@@ -87,7 +87,7 @@ func TestForbiddenCommitDoesNotWaitForItself(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		e, guard := echo4.New(), guardOn(t, newRecords(t), runtime.Config{})
-		slow := checkWith(func(*http.Request) int { time.Sleep(time.Second); return 0 })
+		slow := remoteCheck(time.Second, func(*http.Request) int { return 0 })
 		e.Use(echo4.WrapMiddleware(onlyAlice(403)), echo4.WrapMiddleware(slow))
 		echov4.Protect(e, guard)
 		generated.Register(e, generated.API{UpdateTable: func(context.Context, generated.UpdateTableInput) (*generated.CommitTableResponse, error) {
