@@ -88,3 +88,16 @@ func TestRejectedRetryOnRewrittenPathIsUnknown(t *testing.T) {
 		wantError(t, retry, 500, runtime.TypeStateUnknown)
 	})
 }
+
+// A guard before authentication tolerates another principal's record, but not another table's.
+func TestKeyReusedForAnotherTableIsRejected(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := runtime.Protect(muxOf(onlyAlice(401)(&stubCatalog{})), guardOn(t, newRecords(t), runtime.Config{}))
+		key := newKey()
+		serve(server, aliceCommits(key))
+
+		other := serve(server, newRequest(updateTable+"2", key, []byte(firstAppend), "Authorization", "alice"))
+		wantError(t, other, 422, runtime.TypeKeyReused)
+	})
+}
