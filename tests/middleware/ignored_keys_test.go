@@ -93,11 +93,13 @@ func TestRejectedRetryOnRewrittenPathIsUnknown(t *testing.T) {
 func TestKeyReusedForAnotherTableIsRejected(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		server := runtime.Protect(muxOf(onlyAlice(401)(&stubCatalog{})), guardOn(t, newRecords(t), runtime.Config{}))
+		server := runtime.Protect(onlyAlice(401)(&stubCatalog{}), guardOn(t, newRecords(t), runtime.Config{}))
 		key := newKey()
 		serve(server, aliceCommits(key))
 
-		other := serve(server, newRequest(updateTable+"2", key, []byte(firstAppend), "Authorization", "alice"))
-		wantError(t, other, 422, runtime.TypeKeyReused)
+		for _, other := range []string{updateTable + "2", "POST /other-catalog" + tableURL} {
+			got := serve(server, newRequest(other, key, []byte(firstAppend), "Authorization", "alice"))
+			wantError(t, got, 422, runtime.TypeKeyReused)
+		}
 	})
 }
