@@ -8,6 +8,15 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/interop"
 )
 
+// shortenPause is a step that sets Options.Pause in the 0.6 starter's test, as docs/upgrade.md
+// suggests. It follows the tutorial, so the unchanged test still runs once, with its 45-second wait.
+const shortenPause = "`server_test.go`:\n\n```diff\n" + ` 	"testing"
++	"time"
+@@
+-	t.Run("keys", func(t *testing.T) { conformance.Test(t, target, conformance.Options{Strict: true}) })
++	t.Run("keys", func(t *testing.T) { conformance.Test(t, target, conformance.Options{Strict: true, Pause: time.Millisecond}) })
+` + "```\n"
+
 // TestTasksOnEarlierStarters follows the tasks with the servers that "gen init" of earlier releases writes, and with the
 // current library. An application keeps these files for years, so a page may use only the names and lines that all of them have.
 func TestTasksOnEarlierStarters(t *testing.T) {
@@ -19,12 +28,16 @@ func TestTasksOnEarlierStarters(t *testing.T) {
 		if i >= len(commits)/2 {
 			half = "newer"
 		}
-		t.Run(half+"-"+commit, func(t *testing.T) {
+		t.Run(commit+"-"+half, func(t *testing.T) {
 			r := newReader(t)
 			r.InitWithRelease(commit)
 			r.UpgradeLibrary(interop.Root)
 
-			r.followTasks(tutorialFrom(t, "## 2."), listTasks(t))
+			tutorial := tutorialFrom(t, "## 2.")
+			if commit == "b254ba2e" {
+				tutorial += shortenPause
+			}
+			r.followTasks(tutorial, listTasks(t))
 			r.buildElsewhere()
 			t.Log(bucketPage)
 			addBucket(t, r).tryBucket(t)
