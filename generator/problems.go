@@ -184,12 +184,18 @@ func (a *Analysis) warnAboutRepairs(warnings []document.Warning) {
 	a.warn(located...)
 }
 
-// warnAboutRawSchemas warns about each schema in the generated code that fell back to raw JSON.
+// warnAboutRawSchemas warns about each schema in the generated code that fell back to raw JSON,
+// or to a string in a parameter.
 func (a *Analysis) warnAboutRawSchemas() {
 	var warnings []*document.Error
 	locator := a.Repaired.Locator()
 	repair.WalkTyped(a.Repaired, func(p document.Pointer, n *document.Node) {
-		if n.RawReason != "" {
+		switch {
+		case n.RawReason == "":
+		case n.Get("type").Str() == "string":
+			a.warn(locator.Errorf(p, "the parameter's values are strings in Go, because %s; correct the schema, or to accept strings, "+
+				"define it in components/schemas and list it under %s", n.RawReason, a.config.Source.Where("raw")))
+		default:
 			warnings = append(warnings, locator.Errorf(p, "%s", a.describeRaw(p, "")))
 		}
 	})

@@ -56,6 +56,49 @@ func TestPathWithQuery(t *testing.T) {
 	expectCode(t, "openapi: 3.1.0\npaths: {'/a?b': {get: {}}}", defaultConfig(), "GetAB func", "api.yaml:2:17: no request matches the path")
 }
 
+func TestNumericParameterThatBecomesString(t *testing.T) {
+	t.Parallel()
+	const warning = "the parameter's values are strings in Go, because its type cannot hold the value 8.0"
+	for name, test := range map[string]struct {
+		in, schema, want string
+		raw              []string
+		isSilent         bool
+	}{
+		"query":         {in: "query", schema: "type: integer, enum: [8.0, 10.0]", want: "N string"},
+		"path":          {in: "path", schema: "type: integer, const: 8.0", want: "N string"},
+		"header":        {in: "header", schema: "@Seats", want: "N string"},
+		"cookie":        {in: "cookie", schema: "anyOf: [{@Seats}, {type: 'null'}]", want: "N string"},
+		"wrapped":       {in: "query", schema: "nullable: true, allOf: [{@Seats}]", want: "N string"},
+		"list":          {in: "query", schema: "@List", want: "N []string"},
+		"nullable list": {in: "query", schema: "anyOf: [{@List}, {type: 'null'}]", want: "N []string"},
+
+		"accepted":      {in: "query", schema: "@Seats", raw: []string{"Seats"}, want: "N string", isSilent: true},
+		"no type":       {in: "query", want: "N string", isSilent: true},
+		"allows text":   {in: "query", schema: "type: [integer, string]", want: "N string", isSilent: true},
+		"list or value": {in: "query", schema: "type: [integer, array]", want: "N []string", isSilent: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			spec := specWith("A: {type: string}", "Seats: {type: integer, enum: [8.0, 10.0]}", "List: {type: array, items: {@Seats}}")
+			parameter := expandRefs("{name: n, required: true, in: " + test.in + ", schema: {" + test.schema + "}}")
+			spec = strings.Replace(spec, "/ping: {", "/ping: {parameters: ["+parameter+"], ", 1)
+			if test.in == "path" {
+				spec = strings.Replace(spec, "/ping", "/ping/{n}", 1)
+			}
+			warnings := []string{warning}
+			if test.isSilent {
+				warnings = nil
+			}
+
+			c := defaultConfig()
+			c.Raw = test.raw
+			for _, models := range []int{1, 2} {
+				c.Models = models
+				expectCode(t, spec, c, test.want, warnings...)
+			}
+		})
+	}
+}
+
 // writeFiles writes a multi-file spec and returns a configuration for its main file, api.yaml.
 func writeFiles(t *testing.T, files map[string]string) generator.Config {
 	t.Helper()

@@ -49,7 +49,8 @@ type Node struct {
 	Line   int     // starts at 1; 0 if a repair added the node
 	Column int
 	File   string // the file that contains the node; empty if a repair added the node
-	// RawReason says why a repair made this schema raw JSON even though the spec gives it a type.
+	// RawReason says why a repair made this schema raw JSON, or a string if it is a parameter's,
+	// even though the spec gives it another type.
 	RawReason string
 
 	overlay string // the overlay that added the node; File is then the spec's main file

@@ -42,8 +42,10 @@ func (r *repairer) addTextTypes() {
 		case schema == nil:
 			return
 		case isParameter && lacksSingleType(items):
+			text.RawReason = r.reasonForText(items, map[*document.Node]bool{})
 			n.Set("schema", document.NewObject("type", "array", "items", text))
 		case isParameter && lacksSingleType(schema):
+			text.RawReason = r.reasonForText(schema, map[*document.Node]bool{})
 			n.Set("schema", text)
 		case p.Last() == "text/plain" && typeOf(schema) != "string":
 			n.Set("schema", text)
@@ -55,6 +57,25 @@ func (r *repairer) addTextTypes() {
 }
 
 func lacksSingleType(schema *document.Node) bool { return schema.IsRawJSON() || isUnion(schema) }
+
+// reasonForText returns why a number or boolean in a parameter's schema lost its type, or "". Other
+// types need no warning, because they would be text anyway.
+func (r *repairer) reasonForText(schema *document.Node, seen map[*document.Node]bool) string {
+	schema = r.Resolve(schema)
+	switch {
+	case schema == nil, seen[schema]:
+		return ""
+	case r.rawScalars[schema]:
+		return schema.RawReason
+	}
+	seen[schema] = true
+	for _, part := range slices.Concat(variants(schema), schema.Get("allOf").Elements()) {
+		if reason := r.reasonForText(part, seen); reason != "" {
+			return reason
+		}
+	}
+	return r.reasonForText(schema.Get("items"), seen)
+}
 
 // removeDefaultErrors marks the default responses that describe errors, so that they don't become
 // the result of the operation's function. A default response counts as an error if the operation

@@ -173,6 +173,7 @@ func (r *repairer) keepUntypedAsRaw() {
 			return
 		}
 		if reason := reasons[n]; reason != "" {
+			r.rawScalars[n] = isNumberOrBoolean(n)
 			r.keepRaw(p, n, reason)
 			return
 		}
@@ -207,6 +208,12 @@ func (r *repairer) keepUntypedAsRaw() {
 			r.report("raw", p, "its fields have no type; each is now raw JSON")
 		}
 	})
+}
+
+// isNumberOrBoolean reports whether a schema's declared types exclude strings, arrays and objects.
+func isNumberOrBoolean(n *document.Node) bool {
+	isOther := func(name string) bool { return name == "string" || name == "array" || name == "object" }
+	return n.Has("type") && !slices.ContainsFunc(n.Get("type").Strings(), isOther)
 }
 
 // rawKeywords are the schema keywords that no generated Go type can express.

@@ -62,6 +62,7 @@ func Run(d *document.Document, opts Options) (Result, error) {
 	r := &repairer{Document: d, repairs: []Repair{}, useGoNames: opts.GoNames, idiomatic: opts.Idiomatic}
 	r.handledGoNames = map[origin.Position]bool{}
 	r.ignoredMappings = map[origin.Position]string{}
+	r.rawScalars = map[*document.Node]bool{}
 	r.isUnsimplified = d.Root.Has(extension.Unsimplified)
 	ifIdiomatic := func(step func()) func() {
 		if opts.Idiomatic {
@@ -137,6 +138,7 @@ type repairer struct {
 	constants      []collision.Claim
 
 	ignoredMappings map[origin.Position]string // warnings by discriminator, held until pointers are final
+	rawScalars      map[*document.Node]bool    // numbers and booleans that fell back to raw JSON
 }
 
 // report records a repair. name is the kind of repair, as in Repair.
