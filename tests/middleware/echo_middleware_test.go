@@ -134,3 +134,22 @@ func checkRetries(t *testing.T, server http.Handler, urlSuffix string) {
 		}
 	}
 }
+
+// RequestLogger has the error handler write the redirect, and then returns the error too.
+func TestReturnedRedirectSurvivesRequestLogger(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		e := echo4.New()
+		echov4.Protect(e, guardOn(t, newRecords(t), runtime.Config{}), jobOperation)
+		e.Use(echoMiddleware["RequestLogger"].use)
+		e.POST("/v1/jobs", func(c echo4.Context) error {
+			c.Response().Header().Set("Location", "/v1/jobs/1")
+			return echo4.NewHTTPError(http.StatusSeeOther)
+		})
+
+		got := send(e, startJob, newKey())
+		if got.Code != 303 || got.Header().Get("Location") != "/v1/jobs/1" {
+			t.Errorf("got %d %v %s, want a 303 to /v1/jobs/1", got.Code, got.Header(), got.Body)
+		}
+	})
+}

@@ -11,8 +11,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	echo4 "github.com/labstack/echo/v4"
-
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/store"
 )
@@ -158,14 +156,7 @@ func TestRedirectWithErrorReachesClient(t *testing.T) {
 		runtime.RecordError(r.Context(), http.ErrNoCookie)
 		w.WriteHeader(http.StatusSeeOther)
 	})
-	logger := func(err error) interceptor {
-		return func(w http.ResponseWriter, r *http.Request, _ http.Handler) {
-			w.WriteHeader(http.StatusSeeOther)
-			runtime.RecordError(r.Context(), err)
-		}
-	}
 	for name, handler := range map[string]http.Handler{
-		"a logger handles a redirect first":  logger(echo4.NewHTTPError(303)).onFirstMutation(&stubCatalog{}),
 		"authentication redirects and fails": login.onFirstMutation(statusHandler(303)),
 		"the error handler redirects":        errorHandler.onFirstMutation(&stubCatalog{}),
 	} {

@@ -143,8 +143,12 @@ func TestRepeatedCreateNeedsPermissionToSeeTable(t *testing.T) {
 
 			if c.mode != "" && !c.isLost { // a key still gets its creator the original response
 				own, key := createCommit("2"+testUUID[1:], config.Warehouse+"/ns/own"), newKey()
-				s.must(200, send(h, "create", "POST", tablePath("own"), own, key...))
-				s.must(200, send(h, "create", "POST", tablePath("own"), own, key...))
+				original := s.must(200, send(h, "create", "POST", tablePath("own"), own, key...))
+				s.must(200, send(h, "owner", "POST", tablePath("own"), setProperty("later", "private")))
+				replay := s.must(200, send(h, "create", "POST", tablePath("own"), own, key...))
+				if toJSON(replay.metadata()) != toJSON(original.metadata()) || replay.metadataLocation() != original.metadataLocation() {
+					t.Errorf("the retry got %s, want the original response %s", replay.text, original.text)
+				}
 			}
 		})
 	}
