@@ -59,6 +59,12 @@ func TestGovulncheckFailure(t *testing.T) {
 		c.stub("bin/go", `case "$*" in "`+scan+`"*) echo "NOT RUN: stub"; exit 3 ;; esac`)
 		c.run(".ci/run install", 3, "RED: install: vulnerabilities (exit 3)")
 	}
+
+	// The scanner dies after an accepted finding, or reports its findings in an unknown format.
+	for _, report := range []string{`Vulnerability #1: GO-2026-6872\nsignal: killed`, `GO-2026-6872\nexit status 3`} {
+		c.stub("bin/go", `printf '`+report+`\n'; exit 1`)
+		c.run("scripts/vulnerabilities", 1)
+	}
 }
 
 func TestMissingCorpus(t *testing.T) {
