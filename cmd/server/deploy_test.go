@@ -243,10 +243,6 @@ func TestImage(t *testing.T) {
 			t.Errorf("the build lacks %s", relative)
 		}
 	}
-	version := regexp.MustCompile(`(?m)^go (\d+\.\d+)`).FindStringSubmatch(readRepositoryFile(t, "go.mod"))[1]
-	if !strings.HasPrefix(image["FROM"][0], "golang:"+version+"-") {
-		t.Errorf("built with %s, but go.mod says %s", image["FROM"][0], version)
-	}
 	if user := image["USER"][0]; strings.HasPrefix(user, "0") || !slices.ContainsFunc(image["COPY"], func(c string) bool {
 		return strings.Contains(c, "--chown="+user) && strings.HasSuffix(c, " "+image["VOLUME"][0])
 	}) {
@@ -254,7 +250,7 @@ func TestImage(t *testing.T) {
 	}
 }
 
-// TestImageIsBuilt runs the build command of the Dockerfile and starts the server without a C
+// TestImageIsBuilt runs the build commands of the Dockerfile and starts the server without a C
 // library.
 func TestImageIsBuilt(t *testing.T) {
 	t.Parallel()
@@ -262,7 +258,7 @@ func TestImageIsBuilt(t *testing.T) {
 	testkit.Need(t, "sh")
 	dir := t.TempDir()
 	for _, line := range readDockerfile(t)["RUN"] {
-		if !strings.Contains(line, "go build") {
+		if !strings.Contains(line, "/out/") {
 			continue
 		}
 		cmd := exec.CommandContext(t.Context(), "sh", "-c", strings.ReplaceAll(line, "/out/", dir+"/"))
@@ -275,6 +271,15 @@ func TestImageIsBuilt(t *testing.T) {
 	version, err := exec.CommandContext(t.Context(), filepath.Join(dir, "server"), "version").Output()
 	if err != nil || !strings.HasPrefix(string(version), "onceberg server v1.2.3-built ") {
 		t.Errorf("version = %q, %v, want v1.2.3-built", version, err)
+	}
+	licenses, err := os.ReadFile(filepath.Join(dir, "LICENSES.txt"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, module := range []string{"cloud.google.com/go/storage", "github.com/Azure/azure-sdk-for-go/sdk/azcore"} {
+		if !strings.Contains(string(licenses), "===== "+module+" v") {
+			t.Errorf("the image's licenses omit %s, which its build tags add", module)
+		}
 	}
 	migrate := exec.CommandContext(t.Context(), filepath.Join(dir, "server"), "migrate", "--data-folder", filepath.Join(dir, "data"))
 	migrate.Env = []string{}

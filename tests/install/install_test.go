@@ -79,7 +79,11 @@ func TestInstall(t *testing.T) {
 	})
 	t.Run("archive", func(t *testing.T) {
 		run(t, clone, `TARGETS=$(go env GOOS)/$(go env GOARCH) make dist; cd dist; shasum -a 256 --check SHA256SUMS; tar -xzf onceberg_*.tar.gz`)
-		exerciseCommands(t, filepath.Join(clone, "dist"), version)
+		dist := filepath.Join(clone, "dist")
+		exerciseCommands(t, dist, version)
+		checkLicenses(t, dist, "LICENSES.txt", "gen", "conform", "proxy", "server")
+		bare := run(t, dist, `echo "conform_$(go env GOOS)_$(go env GOARCH)"`)
+		checkLicenses(t, dist, bare+".LICENSES.txt", bare)
 	})
 	t.Run("older dependencies", keepVersions)
 }
