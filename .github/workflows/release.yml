@@ -26,8 +26,8 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          # go.mod would select 1.26.0, which lacks the security fixes of later patch releases.
-          go-version: 1.26.x
+          # This release gets security fixes for longer than go.mod's. test.yml scans the same one.
+          go-version: 1.27.x
           check-latest: true
           cache: false
       - name: Build and publish the archives
@@ -35,5 +35,6 @@ jobs:
           GH_TOKEN: ${{ github.token }}
         run: |
           version=${GITHUB_REF_NAME#cmd/server/}
+          scripts/release-notes "$version" >"$RUNNER_TEMP/notes.md"
           scripts/dist "$version"
-          gh release create "$version" --verify-tag --notes-file CHANGELOG.md dist/*
+          gh release create "$version" --verify-tag --notes-file "$RUNNER_TEMP/notes.md" dist/*

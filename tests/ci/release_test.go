@@ -1,0 +1,40 @@
+package ci_test
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+)
+
+func TestReleaseNotes(t *testing.T) {
+	c := newCheckout(t, "scripts/release-notes")
+	c.write("CHANGELOG.md", "# Changelog\nIntroduction\n## Unreleased\nnext\n## 0.11\n\n## 0.10.1\n\npatch\n\n"+
+		"## 0.10 (abc)\n\n[a](docs/upgrade.md#gateways) [c](#01) [d](https://example.com)\n\n## 0.1\n\nfirst\n")
+	const files = "https://github.com/onceberg/onceberg/blob/v0.10.0/"
+	for version, want := range map[string]string{
+		"v0.1.0":  "first\n",
+		"v0.10.0": "[a](" + files + "docs/upgrade.md#gateways) [c](" + files + "CHANGELOG.md#01) [d](https://example.com)\n",
+		"v0.10.1": "patch\n",
+	} {
+		if got := c.run("scripts/release-notes "+version, 0); got != want {
+			t.Errorf("the notes for %s are %q, want %q", version, got, want)
+		}
+	}
+	c.run("scripts/release-notes v0.11.0", 1, `no entries under "## 0.11"`)
+	c.run("scripts/release-notes v0.12.0", 1, `no entries under "## 0.12"`)
+	c.run("scripts/release-notes 0.10", 1, `invalid version "0.10"`)
+}
+
+func TestShippedGoIsScanned(t *testing.T) {
+	shipped := regexp.MustCompile(`go-version: (\S+)\.x`).FindStringSubmatch(read(t, root, ".github/workflows/release.yml"))[1]
+	oldest := regexp.MustCompile(`\ngo (\d+\.\d+)`).FindStringSubmatch(read(t, root, "go.mod"))[1]
+	for file, want := range map[string]string{
+		".github/workflows/test.yml": "'install' && '" + shipped + ".x' || '" + oldest + ".x'",
+		"deploy/Dockerfile":          "FROM golang:" + shipped + "-",
+		"deploy/conform/Dockerfile":  "FROM golang:" + shipped + "-",
+	} {
+		if !strings.Contains(read(t, root, file), want) {
+			t.Errorf("%s lacks %q", file, want)
+		}
+	}
+}
