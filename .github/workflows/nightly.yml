@@ -36,7 +36,8 @@ jobs:
     uses: ./.github/workflows/test.yml
     with:
       part: ${{ matrix.part }}
-      strict: ${{ inputs.strict || false }} # scheduled and manual runs have no inputs
+      # A manual run precedes each release, so it must fail wherever the release would.
+      strict: ${{ inputs.strict || github.event_name == 'workflow_dispatch' }}
 
   # The .ci/run jobs need Linux. This job smoke-tests the library and gen on Windows and macOS.
   platform:

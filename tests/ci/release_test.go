@@ -8,13 +8,13 @@ import (
 
 func TestReleaseNotes(t *testing.T) {
 	c := newCheckout(t, "scripts/release-notes")
-	c.write("CHANGELOG.md", "# Changelog\nIntroduction\n## Unreleased\nnext\n## 0.11\n\n## 0.10.1\n\npatch\n\n"+
+	c.write("CHANGELOG.md", "# Changelog\nIntroduction\n## Unreleased\nnext\n## 0.11\n\n## 0.10.1\n\n- one\n  patch\n- two\n\n"+
 		"## 0.10 (abc)\n\n[a](docs/upgrade.md#gateways) [c](#01) [d](https://example.com)\n\n## 0.1\n\nfirst\n")
 	const files = "https://github.com/onceberg/onceberg/blob/v0.10.0/"
 	for version, want := range map[string]string{
 		"v0.1.0":  "first\n",
 		"v0.10.0": "[a](" + files + "docs/upgrade.md#gateways) [c](" + files + "CHANGELOG.md#01) [d](https://example.com)\n",
-		"v0.10.1": "patch\n",
+		"v0.10.1": "- one patch\n- two\n",
 	} {
 		if got := c.run("scripts/release-notes "+version, 0); got != want {
 			t.Errorf("the notes for %s are %q, want %q", version, got, want)
