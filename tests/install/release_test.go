@@ -69,6 +69,7 @@ func TestLicensesFollowBuild(t *testing.T) {
 		"lib/a/b/license.go": "package b // text-code",
 		"lib/c/LICENSE":      "text-unlinked",
 	})
+	run(t, dir, "go mod vendor") // omits License.md
 	const linked = "text-root text-notice text-parent text-package"
 	for command, want := range map[string]string{
 		"GOOS=linux scripts/licenses .":             "",
