@@ -76,7 +76,10 @@ func (e Engine) RunConform(t *testing.T, s Subject) {
 			"--check", python + " " + program + " count", "--",
 		}
 		args := slices.Concat(flags, e.wrapper, []string{python, program, "write"})
-		runErr := RunToFile(Command(ctx, ClientPath("engines"), conform, args...), filepath.Join(r.Dir, "output.log"))
+		cmd := Command(ctx, ClientPath("engines"), conform, args...)
+		// Spark starts twice per fault, so JVM startup dominates its run time.
+		cmd.Env = append(cmd.Environ(), "SPARK_LOCAL_IP=127.0.0.1", "JAVA_TOOL_OPTIONS="+strings.Join(JavaFlags, " "))
+		runErr := RunToFile(cmd, filepath.Join(r.Dir, "output.log"))
 		text, err := os.ReadFile(file)
 		if err != nil {
 			return nil, errors.Join(runErr, err)
