@@ -3,6 +3,7 @@ package codec
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -106,6 +107,42 @@ func TestReadParametersRejectsInvalid(t *testing.T) {
 		r.Header.Del(remove)
 		if _, response := call[strictInput](t, r); response.Code != http.StatusBadRequest || !strings.Contains(response.Body.String(), "is required") {
 			t.Errorf("request without %s returned %d %s, want a 400 saying that it is required", remove, response.Code, response.Body)
+		}
+	}
+}
+
+func TestEmptyHeaderElements(t *testing.T) {
+	t.Parallel()
+	checker := NewChecker(Shapes{
+		"kind":   {Types: JSONString, Limits: []Limit{{"enum", `["book","film"]`}}},
+		"id":     {Types: JSONString, Limits: []Limit{{"format", "uuid"}}},
+		"kinds":  {Types: JSONArray, Items: "kind"},
+		"ids":    {Types: JSONArray, Items: "id"},
+		"notes":  {Types: JSONArray, Limits: []Limit{{"minItems", "2"}, {"maxItems", "3"}}},
+		"unique": {Types: JSONArray, Limits: []Limit{{"uniqueItems", ""}}},
+	})
+	const id = "00000000-0000-7000-8000-000000000001"
+	for _, test := range []struct{ shape, header, want string }{
+		{"kinds", "book,", `["book"]`},
+		{"kinds", ", book, ,film", `["book" "film"]`},
+		{"kinds", "", `[]`},
+		{"kinds", ",song", "List/0 must be one of"},
+		{"ids", id + ",", `["` + id + `"]`},
+		{"notes", "a,,b", `["a" "" "b"]`},
+		{"notes", "a,,b,c", `["a" "b" "c"]`},
+		{"notes", "a,", "at least 2"},
+		{"unique", "a,", `["a" ""]`},
+		{"unique", "a,,", `["a"]`},
+	} {
+		r := httptest.NewRequest(http.MethodGet, "/", nil)
+		r.Header.Set("List", test.header)
+		request := NewRequest(r, checker)
+		got := fmt.Sprintf("%q", OptionalList[string](request.Header("List").Check(test.shape)))
+		if err := request.Err(); err != nil {
+			got = err.Error()
+		}
+		if !strings.Contains(got, test.want) {
+			t.Errorf("%s %q: got %s, want %s", test.shape, test.header, got, test.want)
 		}
 	}
 }
