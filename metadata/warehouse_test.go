@@ -39,6 +39,26 @@ func TestWarehouseWritesAndReads(t *testing.T) {
 	}
 }
 
+// On Windows, these URIs have a slash before the drive letter.
+func TestWarehouseAcceptsFileURIs(t *testing.T) {
+	t.Parallel()
+	dir := filepath.ToSlash(t.TempDir())
+	w := must(metadata.OpenWarehouse([]string{dir}, dir+"/catalog.db"))
+	rooted := "/" + strings.TrimPrefix(dir, "/")
+	for _, base := range []string{"file://" + rooted, "file:" + rooted, dir, w.Location()} {
+		for suffix, want := range map[string]int{"/t": 200, "2/t": 400, "/../t": 400, "/CATALOG.db-wal": 400} {
+			table := tableAt(base+suffix, false)
+			err := w.Write(t.Context(), &table.File)
+			if err == nil {
+				_, err = w.ParseTable(t.Context(), table.FileLocation())
+			}
+			if status(0, err) != want {
+				t.Errorf("write and read %s: %v, want status %d", base+suffix, err, want)
+			}
+		}
+	}
+}
+
 func TestWarehouseStaysInItsDirectories(t *testing.T) {
 	t.Parallel()
 	dir, outside := t.TempDir(), t.TempDir()

@@ -58,7 +58,9 @@ jobs:
         with:
           go-version-file: go.mod
       - run: go run ./cmd/gen check
-      - run: go test -short ./runtime/codec ./runtime/echov4 ./runtime/echov5 ./runtime/sqlguard ./store/memory ./tests/handlers ./tests/mount
+      - run: |
+          go test ./metadata -run TestWarehouseAcceptsFileURIs
+          go test -short ./runtime/codec ./runtime/echov4 ./runtime/echov5 ./runtime/sqlguard ./store/memory ./tests/handlers ./tests/mount
         env:
           ONCEBERG_TEST_FULL: "1"
       - run: go run ./cmd/gen init --dir "$RUNNER_TEMP/catalog"

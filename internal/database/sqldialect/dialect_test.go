@@ -165,6 +165,9 @@ func TestDriverErrors(t *testing.T) {
 		{&net.OpError{Op: "read", Err: syscall.ECONNRESET}, "lost, unavailable"},
 		{&net.OpError{Op: "write", Err: syscall.EPIPE}, "lost, unavailable"},
 		{&net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}, "unavailable"},
+		{&net.OpError{Op: "write", Err: syscall.Errno(10053)}, "lost, unavailable"}, // WSAECONNABORTED
+		{&net.OpError{Op: "read", Err: syscall.Errno(10054)}, "lost, unavailable"},  // WSAECONNRESET
+		{&net.OpError{Op: "dial", Err: syscall.Errno(10061)}, "unavailable"},        // WSAECONNREFUSED
 		{sql.ErrTxDone, ""},
 		{context.Canceled, ""},
 		{context.DeadlineExceeded, ""},

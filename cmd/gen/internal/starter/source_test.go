@@ -190,3 +190,13 @@ func TestOnlyCatalogsRequireIdempotencyKeys(t *testing.T) {
 		}
 	}
 }
+
+// No relative path leads to another drive on Windows. A relative base directory makes filepath.Rel
+// fail in the same way on every system.
+func TestRelativePathFallsBackToAbsolute(t *testing.T) {
+	t.Parallel()
+	target := filepath.Join(t.TempDir(), "api.yaml")
+	if got, err := relativePath("shop", target); got != filepath.ToSlash(target) || err != nil {
+		t.Errorf("relativePath = %q, %v; want %q", got, err, target)
+	}
+}
