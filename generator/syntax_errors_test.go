@@ -122,20 +122,45 @@ func checkTypos(t *testing.T, file, text string, count int, load func(text strin
 	}
 }
 
+// loadProjectWith loads yamlProject with one of its files replaced.
+func loadProjectWith(t *testing.T, file, text string) error {
+	files := maps.Clone(yamlProject)
+	files[file] = text
+	dir := filepath.Dir(writeFiles(t, files).Spec)
+	c, err := generator.ReadConfig(filepath.Join(dir, "onceberg.yaml"))
+	if err == nil {
+		_, err = generator.Analyze([]byte(files["api.yaml"]), c)
+	}
+	return err
+}
+
 func TestSyntaxErrorLineInEachKindOfFile(t *testing.T) {
 	t.Parallel()
 	for file, text := range yamlProject {
-		checkTypos(t, file, text, 100, func(broken string) error {
-			files := maps.Clone(yamlProject)
-			files[file] = broken
-			dir := filepath.Dir(writeFiles(t, files).Spec)
-			c, err := generator.ReadConfig(filepath.Join(dir, "onceberg.yaml"))
-			if err == nil {
-				_, err = generator.Analyze([]byte(files["api.yaml"]), c)
-			}
-			return err
-		})
+		checkTypos(t, file, text, 100, func(broken string) error { return loadProjectWith(t, file, broken) })
 	}
+}
+
+func TestWebPageInPlaceOfFile(t *testing.T) {
+	t.Parallel()
+	const styled = "<html lang=\"en\">\n  <style>\n    pre { tab-size: 4; }\n  </style>\n</html>\n"
+	check := func(file, text string, isHTML bool) {
+		err := loadProjectWith(t, file, text)
+		if strings.Contains(fmt.Sprint(err), file+": the file is HTML") != isHTML {
+			t.Errorf("%s containing %.60q: error = %v, want it to blame HTML: %t", file, text, err, isHTML)
+		}
+	}
+	for _, file := range []string{"api.yaml", "letter.yaml", "overlay.yaml"} {
+		for _, start := range []string{"", "\n\n<!DOCTYPE html>\n", "\ufeff<!-- saved\r\npage -->\r\n", "<?xml version=\"1.0\"?>\n"} {
+			check(file, start+styled, true)
+		}
+		check(file, "<HTML><BODY>Sign in</BODY></HTML>", true) // a YAML string
+		check(file, "<!-- license -->\n"+yamlProject[file], false)
+		check(file, "<html>: a key\n"+yamlProject[file], false)
+		check(file, "description: |\n  <html>\nbroken: [", false)
+	}
+	check("api.yaml", "<html><title>Error: 404</title></html>", true) // a YAML object
+	check("api.yaml", styled+strings.Repeat("x", 4<<20), true)
 }
 
 func TestHeavySyntaxErrorLineInIcebergSpec(t *testing.T) {

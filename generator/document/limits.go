@@ -2,6 +2,7 @@ package document
 
 import (
 	"regexp"
+	"slices"
 
 	"github.com/onceberg/onceberg/internal/textfile"
 )
@@ -29,7 +30,7 @@ func decodeText(file string, data []byte) (string, *Error) {
 	return text, nil
 }
 
-// fileKind recognizes a large file that was passed by mistake. Its zero value accepts any file.
+// fileKind recognizes a file that was passed by mistake. Its zero value accepts any file.
 type fileKind struct {
 	keys    []string // a file of this kind has at least one of them
 	problem string
@@ -53,4 +54,10 @@ func (k fileKind) rejects(text string) bool {
 		}
 	}
 	return true
+}
+
+// matches reports whether root, which may be nil, is an object of this kind.
+func (k fileKind) matches(root *Node) bool {
+	isObject := root != nil && root.Kind == Object
+	return isObject && (len(k.keys) == 0 || slices.ContainsFunc(k.keys, root.Has))
 }

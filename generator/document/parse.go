@@ -99,6 +99,18 @@ func parseFile(file string, data []byte, kind fileKind) (*Node, *Error) {
 	if err != nil {
 		return nil, err
 	}
+	root, err := parseText(file, text, kind)
+	// A small page can be valid YAML, usually one long string.
+	if !kind.matches(root) && htmlStart.MatchString(text) {
+		return nil, &Error{File: file, Problem: "the file is HTML, not YAML or JSON; download the raw file instead of its web page"}
+	}
+	return root, err
+}
+
+// htmlStart matches a web page's first tag, which may follow comments or an XML declaration.
+var htmlStart = regexp.MustCompile(`(?is)^\s*(<!--.*?-->\s*|<\?xml[^>]*>\s*)*<(!doctype\s+html|html|head|body)\b`)
+
+func parseText(file, text string, kind fileKind) (*Node, *Error) {
 	if kind.rejects(text) {
 		return nil, &Error{File: file, Problem: kind.problem}
 	}
