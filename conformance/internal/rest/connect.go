@@ -145,6 +145,7 @@ func (s *Client) checkNamespaces(ctx context.Context) error {
 // option that is probably missing or wrong.
 func (s *Client) connectError(r Request, got Response) error {
 	err := fmt.Errorf("%s %s: %v", r.Method, s.requestURL(r), got)
+	const checkURL = "check that the URL ends with the catalog's base path, if it has one (such as /api/catalog), without /v1"
 	var hint string
 	switch {
 	case errors.As(got.Err, new(*tls.CertificateVerificationError)):
@@ -157,19 +158,22 @@ func (s *Client) connectError(r Request, got Response) error {
 		hint = "use --token or --credential"
 	case got.Status == http.StatusUnauthorized:
 		hint = "the server rejected the token"
-	case r.Path == "/config" && got.Status == http.StatusNotFound && !got.isIcebergError():
-		hint = "check that the URL ends with the catalog's base path, such as /api/catalog, without /v1"
+	case r.Path == "/config" && got.isUnknownRoute():
+		return fmt.Errorf("%w; %s", err, checkURL)
 	case r.Path != "/config" && r.Path != listNamespaces.Path:
 		hint = "create the parent namespace, or change --parent-namespace"
+	case r.Path != "/config" && s.Target.Prefix != "":
+		hint = "check --prefix"
 	case s.Target.Warehouse == "":
 		hint = "use --warehouse"
 		if s.prefix == "" && r.Path != "/config" {
 			hint += " or --prefix"
 		}
-	case s.Target.Prefix != "":
-		hint = "check --prefix"
 	default:
 		hint = "check --warehouse"
+	}
+	if r.Path == "/config" && got.Status == http.StatusNotFound && got.ErrorType() != "NoSuchWarehouseException" {
+		hint += ", or " + checkURL // some servers use one error for unknown warehouses and paths
 	}
 	if got.Status == http.StatusBadRequest && !s.Target.HasCredentials() {
 		// Echo's KeyAuth, for one, answers a request without a token with 400.

@@ -46,6 +46,12 @@ func (r Response) OK() bool { return r.Err == nil && r.Status >= 200 && r.Status
 // Refused reports whether the status is 4xx.
 func (r Response) Refused() bool { return r.Err == nil && r.Status >= 400 && r.Status < 500 }
 
+// isUnknownRoute reports whether the router rejected the path. Our servers do that with a 400.
+func (r Response) isUnknownRoute() bool {
+	isPlainNotFound := r.Status == http.StatusNotFound && !r.isIcebergError()
+	return isPlainNotFound || strings.HasPrefix(r.Field("error", "message"), "No route for request")
+}
+
 // IsUnsupported reports whether the server says that it doesn't support the operation, or this use
 // of it.
 func (r Response) IsUnsupported() bool {
