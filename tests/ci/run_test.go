@@ -135,3 +135,19 @@ func TestMakeTestReportsMissingPrograms(t *testing.T) {
 	c.run("CODE=1 make test", 2, "2 skipped: install curl")
 	c.run("ONCEBERG_TEST_FULL=1 make test", 2)
 }
+
+func TestDepsRemovesPackagesOnlyInCI(t *testing.T) {
+	c := newCheckout(t, "scripts/deps")
+	c.stub("bin/uname", "echo Linux")
+	c.stub("bin/id", "echo 0")
+	c.stub("bin/apt-get", "")
+	// The script runs every privileged command through env, so none of them really runs.
+	c.stub("bin/env", `case $* in *--no-remove*) exit 100 ;; *tee*) while read -r _; do :; done ;; esac`)
+	const deps = `PATH=$PWD/bin "$BASH" scripts/deps alerts`
+	c.run(`ln -s "$BASH" bin/bash`, 0)
+	c.env = append(c.env, "HOME="+c.dir)
+
+	c.run(deps, 1, "CONTRIBUTING.md")
+	c.run("CI=false "+deps, 1, "CONTRIBUTING.md")
+	c.run("CI=true "+deps, 0, "Installing prometheus")
+}
