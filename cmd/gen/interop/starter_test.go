@@ -19,7 +19,7 @@ func TestMain(m *testing.M) { os.Exit(interop.Main(m, "starter")) }
 var (
 	everydayPyIceberg = interop.Suite{Name: "pyiceberg", AtLeast: 24, Run: interop.PyIcebergTests(
 		"-k=not (login or planning or plans or purge)")}
-	everydayDuckDB = interop.Suite{Name: "duckdb", AtLeast: 9, Run: interop.Pytest("engines", interop.DuckDB.Requirements, "test_duckdb_everyday.py")}
+	everydayDuckDB = interop.Suite{Name: "duckdb", AtLeast: 10, Run: interop.Pytest("engines", interop.DuckDB.Requirements, "test_duckdb_everyday.py")}
 )
 
 // TestStarter creates a server with "gen init", and uses it with real engines.

@@ -20,6 +20,7 @@ def connect(url: str, login: str = "AUTHORIZATION_TYPE 'none'") -> duckdb.DuckDB
     for extension in EXTENSIONS:
         import_extension(extension)  # copies it from the Python package
         session.execute(f"LOAD {extension}")
+    session.execute("SET GLOBAL TimeZone = 'UTC'")  # or DuckDB computes time partitions in local time
     session.execute(f"ATTACH '' AS lake (TYPE iceberg, ENDPOINT '{url}', {login})")
     return session
 

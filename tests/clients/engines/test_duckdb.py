@@ -56,6 +56,21 @@ def test_create_as_select(lake, table):
     lake.execute(f"DROP TABLE {table}_copy")
 
 
+def test_update_in_utc_repairs_time_partitions(lake, table):
+    visits = f"{table}_visits"
+    one_day = f"{visits} WHERE seen >= '2026-01-15 00:00:00+00' AND seen < '2026-01-16 00:00:00+00'"
+    lake.execute(f"CREATE TABLE {visits} (id BIGINT, seen TIMESTAMPTZ) PARTITIONED BY (day(seen))")
+    local = lake.cursor()
+    local.execute("SET SESSION TimeZone = 'America/New_York'")
+    local.execute(f"INSERT INTO {visits} SELECT range, TIMESTAMPTZ '2026-01-14 00:00:00+00' + to_hours(range) FROM range(72)")
+    assert len(rows(lake, f"(SELECT id FROM {one_day})")) == 19, "DuckDB is fixed, so update the manual"
+
+    lake.cursor().execute(f"UPDATE {visits} SET seen = seen")
+    assert rows(lake, f"(SELECT id FROM {one_day})") == [(hour,) for hour in range(24, 48)]
+    assert rows(lake, f"(SELECT id FROM {visits})") == [(hour,) for hour in range(72)]
+    lake.execute(f"DROP TABLE {visits}")
+
+
 def test_time_travel(lake, table):
     lake.execute(f"INSERT INTO {table} VALUES (3, 'Edsger')")
     (first,) = lake.execute(f"SELECT snapshot_id FROM iceberg_snapshots({table}) ORDER BY sequence_number").fetchone()
