@@ -187,7 +187,8 @@ const (
 type StaleKey string
 
 // StaleKeyExecute runs the request, as Iceberg's reference implementation does. StaleKeyReject
-// returns 400.
+// returns 400, even to the late retry of an applied commit, which can make the engine delete live
+// files.
 const (
 	StaleKeyExecute StaleKey = "execute"
 	StaleKeyReject  StaleKey = "reject"

@@ -297,7 +297,8 @@ func (s *Settings) idempotencyKeys() []Key {
 		{
 			"idempotency.stale-key", string(runtime.StaleKeyExecute),
 			choiceValue{&i.StaleKey, toStrings(runtime.StaleKeyExecute, runtime.StaleKeyReject)},
-			"whether to execute or reject a request if its key is older than idempotency.key-lifetime plus idempotency.grace",
+			"whether to execute or reject a request if its key is older than idempotency.key-lifetime plus idempotency.grace; " +
+				"rejecting the late retry of an applied commit can make the engine delete live files",
 		},
 		{
 			"idempotency.on-store-error", string(runtime.StoreErrorFail),
