@@ -1,7 +1,7 @@
 # An image that contains only the server. Build it from the repository root:
 #
 #   docker build -f deploy/Dockerfile -t onceberg-server \
-#     --build-arg VERSION=$(git describe --tags --always --dirty) .
+#     --build-arg VERSION=$(git describe --tags --always --dirty | sed 's|.*/||') .
 #
 # The build has no Git history, so VERSION sets the version that the server reports.
 #

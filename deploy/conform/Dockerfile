@@ -1,6 +1,7 @@
 # An image that contains only conform. Build it from the repository root:
 #
-#   docker build -f deploy/conform/Dockerfile -t conform --build-arg VERSION=$(git describe --tags --always) .
+#   docker build -f deploy/conform/Dockerfile -t conform \
+#     --build-arg VERSION=$(git describe --tags --always | sed 's|.*/||') .
 #   docker run --rm --network host conform http://localhost:8181
 FROM golang:1.27-bookworm AS build
 WORKDIR /src

@@ -1,5 +1,7 @@
 # Tests an Iceberg REST server's Idempotency-Key support or its catalog operations. The action
-# downloads a release binary, and none has been published yet. Once one is, use it like this:
+# downloads a release binary.
+# None has been published, so it doesn't work yet.
+# Use it like this:
 #
 #   - uses: onceberg/onceberg/deploy/conform@main
 #     with:

@@ -16,7 +16,8 @@ func TestReleaseNotes(t *testing.T) {
 		"v0.10.0": "[a](" + files + "docs/upgrade.md#gateways) [c](" + files + "CHANGELOG.md#01) [d](https://example.com)\n",
 		"v0.10.1": "- one patch\n- two\n",
 	} {
-		if got := c.run("scripts/release-notes "+version, 0); got != want {
+		notes := c.run("scripts/release-notes "+version, 0, "Apache Iceberg", "`onceberg_OS_ARCH.tar.gz`", version+"/docs/README.md#install")
+		if _, got, _ := strings.Cut(notes, "\n## Changes\n\n"); got != want {
 			t.Errorf("the notes for %s are %q, want %q", version, got, want)
 		}
 	}
@@ -29,12 +30,22 @@ func TestShippedGoIsScanned(t *testing.T) {
 	shipped := regexp.MustCompile(`go-version: (\S+)\.x`).FindStringSubmatch(read(t, root, ".github/workflows/release.yml"))[1]
 	oldest := regexp.MustCompile(`\ngo (\d+\.\d+)`).FindStringSubmatch(read(t, root, "go.mod"))[1]
 	for file, want := range map[string]string{
-		".github/workflows/test.yml": "'install' && '" + shipped + ".x' || '" + oldest + ".x'",
-		"deploy/Dockerfile":          "FROM golang:" + shipped + "-",
-		"deploy/conform/Dockerfile":  "FROM golang:" + shipped + "-",
+		".github/workflows/test.yml":    "'install' && '" + shipped + ".x' || '" + oldest + ".x'",
+		"deploy/Dockerfile":             "FROM golang:" + shipped + "-",
+		"docs/tasks/build-elsewhere.md": "FROM golang:" + shipped + " ",
+		"deploy/conform/Dockerfile":     "FROM golang:" + shipped + "-",
 	} {
 		if !strings.Contains(read(t, root, file), want) {
 			t.Errorf("%s lacks %q", file, want)
 		}
+	}
+}
+
+func TestImageVersionAtServerTag(t *testing.T) {
+	c := newCheckout(t)
+	c.stub("bin/git", "echo cmd/server/v1.2.0")
+	for _, file := range []string{"deploy/Dockerfile", "deploy/conform/Dockerfile", "docs/server/README.md"} {
+		argument := regexp.MustCompile(`VERSION=\$\(.*\)`).FindString(read(t, root, file))
+		c.run("echo "+argument, 0, "VERSION=v1.2.0\n")
 	}
 }

@@ -61,8 +61,15 @@ func newModuleCache(t *testing.T) string {
 	return dir
 }
 
+// tagRelease tags both modules as CONTRIBUTING.md describes, with a version above any real one.
+func tagRelease(t *testing.T, clone string) {
+	const tag = "git -c tag.gpgsign=false tag "
+	run(t, clone, tag+"v1.999.0; scripts/library-version pin; "+commitAll+"; "+tag+"cmd/server/v1.999.0")
+}
+
 func TestInstall(t *testing.T) {
 	clone := publish(t)
+	tagRelease(t, clone)
 	version := run(t, clone, "scripts/library-version print")
 	t.Run("make install", func(t *testing.T) { installFromClone(t, clone) })
 	t.Run("go install", func(t *testing.T) {
@@ -72,10 +79,10 @@ func TestInstall(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, command := range regexp.MustCompile(`go install \S+@main`).FindAllString(string(manual), -1) {
+		for _, command := range regexp.MustCompile(`go install \S+@latest`).FindAllString(string(manual), -1) {
 			run(t, bin, command)
 		}
-		exerciseCommands(t, bin, " v")
+		exerciseCommands(t, bin, " v1.999.0")
 	})
 	t.Run("archive", func(t *testing.T) {
 		run(t, clone, `TARGETS=$(go env GOOS)/$(go env GOARCH) make dist; cd dist; shasum -a 256 --check SHA256SUMS; tar -xzf onceberg_*.tar.gz`)
@@ -86,6 +93,20 @@ func TestInstall(t *testing.T) {
 		checkLicenses(t, dist, bare+".LICENSES.txt", bare)
 	})
 	t.Run("older dependencies", keepVersions)
+	t.Run("upgrade", func(t *testing.T) {
+		upgrade := run(t, clone, `grep -om1 'go get [a-z./]*@latest' docs/upgrade.md`)
+		earlier := run(t, clone, "git rev-parse v1.999.0~")
+		got := run(t, t.TempDir(), "go mod init example.com/team; go get "+module+"@"+earlier+"; "+upgrade+"; go list -m "+module)
+		if want := module + " v1.999.0"; got != want {
+			t.Errorf("after %q, the project uses %s, want %s", upgrade, got, want)
+		}
+	})
+	t.Run("clone of a tag", func(t *testing.T) {
+		got := run(t, t.TempDir(), `git clone -q --single-branch --branch cmd/server/v1.999.0 "$CLONE" .; scripts/library-version print`)
+		if got != version {
+			t.Errorf("the library's version is %s, want %s", got, version)
+		}
+	})
 }
 
 // installFromClone checks that a gen built by "make install" finds its clone from any directory.
