@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -44,9 +45,13 @@ func TestWarehouseAcceptsFileURIs(t *testing.T) {
 	t.Parallel()
 	dir := filepath.ToSlash(t.TempDir())
 	w := must(metadata.OpenWarehouse([]string{dir}, dir+"/catalog.db"))
+	statuses := map[string]int{"/t": 200, "/a*b": 200, "2/t": 400, "/../t": 400, "/CATALOG.db-wal": 400}
+	if runtime.GOOS == "windows" {
+		statuses["/a*b"] = 400
+	}
 	rooted := "/" + strings.TrimPrefix(dir, "/")
 	for _, base := range []string{"file://" + rooted, "file:" + rooted, dir, w.Location()} {
-		for suffix, want := range map[string]int{"/t": 200, "2/t": 400, "/../t": 400, "/CATALOG.db-wal": 400} {
+		for suffix, want := range statuses {
 			table := tableAt(base+suffix, false)
 			err := w.Write(t.Context(), &table.File)
 			if err == nil {

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"net/http"
 	"os"
+	goruntime "runtime"
 	"strings"
 	"syscall"
 	"time"
@@ -51,6 +52,8 @@ func rejectionReason(err error) error {
 	// MkdirAll hit a file or a broken link.
 	case strings.HasPrefix(path.Op, "mkdir") && errors.Is(err, fs.ErrExist):
 		return syscall.ENOTDIR
+	case goruntime.GOOS == "windows" && errors.Is(err, syscall.Errno(123)): // ERROR_INVALID_NAME
+		return Refusal("not a valid file name on Windows")
 	// os.Root does not export this error.
 	case strings.HasSuffix(path.Err.Error(), "path escapes from parent"):
 		return Refusal("a symbolic link points outside the locations that this catalog may use")
