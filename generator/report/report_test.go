@@ -217,7 +217,7 @@ func TestReportNamesOnlyReadsThatAreSent(t *testing.T) {
 	const spec = `openapi: 3.1.0
 info: {title: Shop, version: '1'}
 paths:
-  /orders/{id}:
+  %s:
     parameters: [{name: id, in: path, required: true, schema: {type: string}}]
     get: {operationId: load, responses: {'200': {description: ok}}}
     put: {operationId: change, responses: {'200': {description: ok}}}
@@ -227,10 +227,12 @@ paths:
 	for id, want := range map[string]string{
 		"change": "checked before a body is replayed, with load", "touch": "a 204 has no body", "remove": "other than the deleted one",
 	} {
-		var text bytes.Buffer
-		err := report.New(analyze(t, spec, generator.Config{Spec: "shop.yaml", Also: []string{id}})).WriteText(&text)
-		if err != nil || !bytes.Contains(text.Bytes(), []byte(want)) {
-			t.Errorf("WriteText for %s: error = %v, output:\n%s\nwant it to contain %q", id, err, &text, want)
+		for _, path := range []string{"/orders/{id}", "/orders/{id}/", "/orders/{id}.json", "/Orders({id})"} {
+			var text bytes.Buffer
+			err := report.New(analyze(t, fmt.Sprintf(spec, path), generator.Config{Spec: "shop.yaml", Also: []string{id}})).WriteText(&text)
+			if err != nil || !bytes.Contains(text.Bytes(), []byte(want)) {
+				t.Errorf("WriteText for %s %s: error = %v, output:\n%s\nwant it to contain %q", id, path, err, &text, want)
+			}
 		}
 	}
 }

@@ -112,7 +112,7 @@ func (op Operation) describeAuthorization(routes *plan.Index) string {
 		if op.status == http.StatusNoContent {
 			return "a 204 has no body to protect" + unchecked
 		}
-		templates = iceberg.ObjectsUp(op.Method, own)
+		templates = slices.Concat(iceberg.ObjectsUp(op.Method, own))
 		prefix = "checked before a body is replayed, with "
 	}
 

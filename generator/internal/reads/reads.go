@@ -47,7 +47,7 @@ func candidates(index *plan.Index, mutation plan.Operation) (reads []plan.Operat
 	_, load := iceberg.SplitBase(mutation.Rule.Load)
 	templates := slices.Concat([]string{load}, iceberg.PathsUp(own), []string{iceberg.NamespacesPath})
 	if isOtherAPI := mutation.KeyShape != ""; isOtherAPI {
-		templates = iceberg.ObjectsUp(mutation.Method, own)
+		templates = slices.Concat(iceberg.ObjectsUp(mutation.Method, own))
 	}
 	isListed := map[string]bool{}
 	for _, template := range templates {

@@ -74,6 +74,11 @@ func (r Response) isRejectedOrThrottled() bool {
 	return r.RefusesCaller() || slices.Contains([]int{http.StatusForbidden, http.StatusTooManyRequests}, r.Status)
 }
 
+// isInvalidRequest reports whether the response may mean that a required parameter is missing.
+func (r Response) isInvalidRequest() bool {
+	return r.Status == http.StatusBadRequest || r.Status == http.StatusUnprocessableEntity
+}
+
 // toResponse classifies the recorded response.
 func (a *recorder) toResponse(mark *entry.Subrequest) Response {
 	found := Response{Status: a.status, Header: a.header}
