@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/oapi-codegen/nullable"
 
 	"github.com/onceberg/onceberg/runtime"
 )
@@ -143,6 +145,72 @@ func TestEmptyHeaderElements(t *testing.T) {
 		}
 		if !strings.Contains(got, test.want) {
 			t.Errorf("%s %q: got %s, want %s", test.shape, test.header, got, test.want)
+		}
+	}
+}
+
+func TestListOfNullableElements(t *testing.T) {
+	t.Parallel()
+	checker := NewChecker(Shapes{
+		"size":  {Types: JSONInteger | JSONNull, Limits: []Limit{{"enum", `[0,2,null]`}}},
+		"sizes": {Types: JSONArray, Items: "size"},
+	})
+	for query, want := range map[string]string{
+		"size=2&size=00": "[2,0] []",
+		"size=1":         "size/0 must be one of",
+		"size=x":         "must be an integer",
+		"kind=a&kind=":   `[] ["a",""]`,
+		"size=&kind=":    "[] []",
+	} {
+		request := NewRequest(httptest.NewRequest(http.MethodGet, "/?"+query, nil), checker)
+		sizes, _ := json.Marshal(append([]nullable.Nullable[int]{}, OptionalList[nullable.Nullable[int]](request.Query("size").Check("sizes"))...))
+		kinds, _ := json.Marshal(append([]nullable.Nullable[string]{}, OptionalList[nullable.Nullable[string]](request.Query("kind"))...))
+		got := fmt.Sprintf("%s %s", sizes, kinds)
+		if err := request.Err(); err != nil {
+			got = err.Error()
+		}
+		if !strings.Contains(got, want) {
+			t.Errorf("%s: got %s, want %s", query, got, want)
+		}
+	}
+}
+
+func TestMediaTypeHeadersAreNotChecked(t *testing.T) {
+	t.Parallel()
+	checker := NewChecker(Shapes{"json": {Types: JSONString, Limits: []Limit{{"enum", `["application/json"]`}}}})
+	for name, isChecked := range map[string]bool{"accept": false, "Content-Type": false, "Accept-Language": true} {
+		for _, values := range [][]string{{"*/*"}, nil} {
+			r := httptest.NewRequest(http.MethodGet, "/", nil)
+			r.Header[http.CanonicalHeaderKey(name)] = values
+			request := NewRequest(r, checker)
+			got := Required[string](request.Header(name).Check("json"))
+			if err := request.Err(); (err != nil) != isChecked || got != r.Header.Get(name) {
+				t.Errorf("%s %q: got %q and the error %v", name, values, got, err)
+			}
+		}
+	}
+}
+
+func TestBlankFormFields(t *testing.T) {
+	t.Parallel()
+	checker := NewChecker(Shapes{
+		"form":     {Types: JSONObject, Members: map[string]string{"size": "integer?", "note": "string?", "count": "integer"}},
+		"integer":  {Types: JSONInteger},
+		"integer?": {Types: JSONInteger | JSONNull},
+		"string?":  {Types: JSONString | JSONNull},
+	})
+	const mediaType = "application/x-www-form-urlencoded"
+	for body, want := range map[string]string{"size=": `{"size":null}`, "note=": `{"note":""}`, "count=": "", "size=x": ""} {
+		newRequest := func() *Request {
+			r := httptest.NewRequest(http.MethodPost, "/", strings.NewReader(body))
+			r.Header.Set("Content-Type", mediaType)
+			return NewRequest(r, checker)
+		}
+		asJSON, asValues := newRequest(), newRequest()
+		got := Body[json.RawMessage](asJSON, "form", mediaType)
+		Body[url.Values](asValues, "form", mediaType)
+		if isValid := want != ""; (asJSON.Err() == nil) != isValid || (asValues.Err() == nil) != isValid || isValid && string(got) != want {
+			t.Errorf("%s: got %s with the errors %v and %v, want %q", body, got, asJSON.Err(), asValues.Err(), want)
 		}
 	}
 }
