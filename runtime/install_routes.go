@@ -180,6 +180,14 @@ func (s *servedOperations) hasInner(e endpoint) bool {
 	return op.needsPrincipal() || s.implemented[op.Endpoint()]
 }
 
+// isLeftToMiddleware reports whether e has no function, and the application created a Middleware
+// for it.
+func (s *servedOperations) isLeftToMiddleware(e endpoint) bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.inMiddleware[e.route] && !s.implemented[e.op.Endpoint()]
+}
+
 // lacksFunction reports whether generated code has declared its functions and has none for op.
 func (s *servedOperations) lacksFunction(op *Operation) bool {
 	s.mu.RLock()

@@ -82,7 +82,8 @@ func (p *Point) CountOnce() bool { return !p.counted.Swap(true) }
 // Guarded is the handler of a guarded operation.
 type Guarded interface {
 	// WrapServer adds the guard's outer layer to the server that contains this handler.
-	WrapServer(server http.Handler) http.Handler
+	// isShadowed reports whether one of the application's routes takes a request from the API.
+	WrapServer(server http.Handler, isShadowed func(*http.Request) bool) http.Handler
 	// WithErrorForm returns a request for which runtime.WriteError uses the error format of this
 	// handler's spec.
 	WithErrorForm(r *http.Request) *http.Request
