@@ -9,11 +9,11 @@ import (
 func TestReleaseNotes(t *testing.T) {
 	c := newCheckout(t, "scripts/release-notes")
 	c.write("CHANGELOG.md", "# Changelog\nIntroduction\n## Unreleased\nnext\n## 0.11\n\n## 0.10.1\n\n- one\n  patch\n- two\n\n"+
-		"## 0.10 (abc)\n\n[a](docs/upgrade.md#gateways) [c](#01) [d](https://example.com)\n\n## 0.1\n\nfirst\n")
+		"## 0.10 (abc)\n\n[a](docs/upgrade.md#engines) [c](#01) [d](https://example.com)\n\n## 0.1\n\nfirst\n")
 	const files = "https://github.com/onceberg/onceberg/blob/v0.10.0/"
 	for version, want := range map[string]string{
 		"v0.1.0":  "first\n",
-		"v0.10.0": "[a](" + files + "docs/upgrade.md#gateways) [c](" + files + "CHANGELOG.md#01) [d](https://example.com)\n",
+		"v0.10.0": "[a](" + files + "docs/upgrade.md#engines) [c](" + files + "CHANGELOG.md#01) [d](https://example.com)\n",
 		"v0.10.1": "- one patch\n- two\n",
 	} {
 		notes := c.run("scripts/release-notes "+version, 0, "Apache Iceberg", "`onceberg_OS_ARCH.tar.gz`", version+"/docs/README.md#without-a-clone")

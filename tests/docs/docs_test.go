@@ -14,10 +14,10 @@ import (
 )
 
 // historyPages are the only pages that may mention earlier releases.
-var historyPages = []string{"CHANGELOG.md", "docs/upgrade.md"}
+var historyPages = []string{"CHANGELOG.md", "docs/upgrade.md", "docs/upgrade-older.md"}
 
 // TestDocumentedCode checks that every Go snippet in the manual is an excerpt of compiled code.
-// Package compat covers the upgrade page.
+// Package compat covers the upgrade guide.
 func TestDocumentedCode(t *testing.T) {
 	t.Parallel()
 	// Package starter compiles the README's code, so other pages may repeat it.

@@ -8,8 +8,9 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/interop"
 )
 
-// shortenPause is a step that sets Options.Pause in the 0.6 starter's test, as docs/upgrade.md
-// suggests. It follows the tutorial, so the unchanged test still runs once, with its 45-second wait.
+// shortenPause is a step that sets Options.Pause in the 0.6 starter's test, as
+// docs/upgrade-older.md suggests. It follows the tutorial, so the unchanged test still runs once,
+// with its 45-second wait.
 const shortenPause = "`server_test.go`:\n\n```diff\n" + ` 	"testing"
 +	"time"
 @@

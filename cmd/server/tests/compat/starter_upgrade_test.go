@@ -14,16 +14,16 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/manual"
 )
 
-// TestStarterUpgrade follows docs/upgrade.md with each release's starter server, which applies the
-// files in docs/patches. The user adds tokens and permissions before the first commit, so Git
-// history cannot tell those lines from the generated ones.
+// TestStarterUpgrade follows docs/upgrade.md and docs/upgrade-older.md with each release's starter
+// server, which applies the files in docs/patches. The user adds tokens and permissions before the
+// first commit, so Git history cannot tell those lines from the generated ones.
 func TestStarterUpgrade(t *testing.T) {
 	t.Parallel()
 	for _, starter := range []struct {
 		name, commit string
 		// protect adds tokens and permissions as that release's manual describes.
 		protect func(*starterProject)
-		// upgrade follows the release's section of the page.
+		// upgrade follows the release's section of docs/upgrade-older.md.
 		upgrade func(*starterProject)
 	}{
 		{"move 0.3", "865bd0a", protectWithoutTasks("server.go", "s.guard, s.closeGuard, err = sqlguard.New(ctx, s.db"), (*starterProject).move},
@@ -58,15 +58,15 @@ func TestStarterUpgrade(t *testing.T) {
 			p.Machine = strings.NewReplacer("../onceberg", testkit.ShellQuote(current.source), "53398fde", p.release.commit)
 			starter.upgrade(p)
 			p.checkDataAndPermissions()
-			p.Follow(p.upgradeSteps("### Verify access control", "\n## "))
+			p.Follow(manual.Between(t, manual.Read(t, current.source, "docs/upgrade.md"), "### Verify access control", "\n## "))
 			p.checkPromisedFeatures()
 		})
 	}
 }
 
-// upgradeSteps returns the part of docs/upgrade.md between from and to.
+// upgradeSteps returns the part of docs/upgrade-older.md between from and to.
 func (p *starterProject) upgradeSteps(from, to string) string {
-	return manual.Between(p.t, manual.Read(p.t, current.source, "docs/upgrade.md"), from, to)
+	return manual.Between(p.t, manual.Read(p.t, current.source, "docs/upgrade-older.md"), from, to)
 }
 
 // checkConflict checks that the first command in steps fails because of file, and changes nothing.
@@ -181,7 +181,7 @@ func (p *starterProject) move() {
 	if strings.Contains(changes, "+\treadTokens()") {
 		p.Edit("main.go", " \tflag.Parse()\n+\treadTokens()\n")
 	}
-	p.Follow(p.upgradeSteps(ownChanges, "\n### "))
+	p.Follow(p.upgradeSteps(ownChanges, "\n## "))
 }
 
 // checkPromisedFeatures checks the features that the page's table promises after the upgrade.
