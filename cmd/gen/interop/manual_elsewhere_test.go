@@ -106,6 +106,7 @@ func (r *reader) runWorkflow(checkout, name, specURL string) (pullRequest string
 // "docker run".
 func (r *reader) checkDockerfile(origin string) {
 	t, checkout := r.t, r.checkOut(origin, "main")
+	runShell(t, checkout, "mkdir -p server") // the package that docs/generator/stubs.md creates
 	var root, workdir string
 	var entrypoint []string
 	stages := map[string]string{}
