@@ -8,6 +8,8 @@
 //
 // # Databases
 //
+// On PostgreSQL, [OpenDB] logs a warning unless the database's encoding is UTF8 or SQL_ASCII.
+//
 // On MySQL and MariaDB, max_allowed_packet must be twice the size of the largest stored response,
 // because responses are sent as hexadecimal literals. [OpenDB] logs a warning if it is below the
 // 34 MiB needed for 16 MiB responses.

@@ -33,5 +33,13 @@ func openPostgres(ctx context.Context, dsn string, options Options) (*bun.DB, er
 		return nil, &DSNError{err.Error()}
 	}
 	pool := openPool(sqldialect.Postgres, connector, options.MaxPoolSize, maxIdleTime, sqlpool.Extras{InlineCommit: options.Pgx})
-	return pingOrClose(ctx, bun.NewDB(pool, pgdialect.New()))
+	db, err := pingOrClose(ctx, bun.NewDB(pool, pgdialect.New()))
+	var name, encoding string
+	// SQL_ASCII stores UTF-8 unchanged. Other encodings reject some characters and sort differently.
+	if err == nil && db.QueryRowContext(ctx, "SELECT current_database(), getdatabaseencoding()").Scan(&name, &encoding) == nil &&
+		encoding != "UTF8" && encoding != "SQL_ASCII" {
+		options.Logger.WarnContext(ctx, "the database's encoding is not UTF8, so requests with non-ASCII text can fail or return "+
+			"incomplete results; dump the database and restore it into a UTF8 one", "database", name, "encoding", encoding)
+	}
+	return db, err
 }

@@ -220,8 +220,19 @@ func (s *Server) Start(tb testing.TB, flags ...string) {
 // URL or a go-sql-driver/mysql DSN.
 func (s *Server) Database(tb testing.TB) string {
 	tb.Helper()
+	return s.createDatabase(tb, "")
+}
+
+// EncodedDatabase is like [Server.Database], but sets the encoding of a PostgreSQL database.
+func (s *Server) EncodedDatabase(tb testing.TB, encoding string) string {
+	tb.Helper()
+	return s.createDatabase(tb, " TEMPLATE template0 LOCALE 'C' ENCODING '"+encoding+"'")
+}
+
+func (s *Server) createDatabase(tb testing.TB, options string) string {
+	tb.Helper()
 	name := "t_" + strings.ToLower(rand.Text()[:16])
-	if err := s.exec(s.kind.create(s, name)); err != nil {
+	if err := s.exec(s.kind.create(s, name) + options); err != nil {
 		tb.Fatalf("testdb: %s: create a database: %v", s.kind.name, err)
 	}
 	tb.Cleanup(func() {

@@ -29,10 +29,10 @@ func PrintMigrations(w io.Writer, s *settings.Settings) error {
 // Migrate creates or upgrades the tables in the catalog database and the idempotency database. It
 // changes neither if that would hide existing tables.
 func Migrate(ctx context.Context, s *settings.Settings, log *slog.Logger) error {
-	if err := checkNotHiding(ctx, s.Catalog.SQL, catalogTable, log); err != nil {
+	if err := checkNotHiding(ctx, s.Catalog.SQL, catalogTable); err != nil {
 		return addSettingName("catalog.dsn", err)
 	}
-	if err := checkNotHiding(ctx, s.Idempotency.SQL, recordsTable, log); err != nil {
+	if err := checkNotHiding(ctx, s.Idempotency.SQL, recordsTable); err != nil {
 		return addSettingName("idempotency.sql.dsn", err)
 	}
 

@@ -35,11 +35,11 @@ const selectHiddenSchema = `
 // checkNotHiding returns an error if a migration would hide an existing table behind an empty one.
 // PostgreSQL's default search path starts with "$user", so creating a schema with the role's name
 // changes where new tables go. A search path that names the schema asks for a second catalog.
-func checkNotHiding(ctx context.Context, s settings.SQL, table string, log *slog.Logger) error {
+func checkNotHiding(ctx context.Context, s settings.SQL, table string) error {
 	if databaseType(s.DSN) != "postgres" {
 		return nil
 	}
-	db, err := sqlstore.OpenDB(ctx, s.DSN, migrationOptions(s, log))
+	db, err := sqlstore.OpenDB(ctx, s.DSN, migrationOptions(s, slog.New(slog.DiscardHandler))) // Migrate logs the same warnings
 	if err != nil {
 		return err
 	}
