@@ -112,7 +112,7 @@ func TestDirectoryReuseAfterPurge(t *testing.T) {
 		if n, err := c.config.DB.NewSelect().Table("iceberg_folders").Where("metadata_folder LIKE '%.json'").Count(t.Context()); n > 0 || err != nil {
 			t.Errorf("%d directory rows of purges remain (error %v), want 0", n, err)
 		}
-	})
+	}, sqlASCII)
 }
 
 // A creation waits for a purge that another node runs, or continues it if that node stops.

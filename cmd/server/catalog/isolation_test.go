@@ -3,6 +3,7 @@ package catalog_test
 import (
 	"context"
 	"errors"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -99,9 +100,9 @@ func (c tenants) withoutCredentials() tenants {
 }
 
 // onAllTenants runs a test on each kind of database.
-func onAllTenants(t *testing.T, test func(t *testing.T, c tenants)) {
+func onAllTenants(t *testing.T, test func(t *testing.T, c tenants), moreKinds ...string) {
 	t.Parallel()
-	for kind := range databases {
+	for _, kind := range slices.AppendSeq(moreKinds, maps.Keys(databases)) {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
 			test(t, newTenants(t, kind))

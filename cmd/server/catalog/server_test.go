@@ -45,13 +45,21 @@ var databases = map[string]func(testing.TB) string{
 	"mysql":    func(t testing.TB) string { return testdb.MySQL(t).Database(t) },
 }
 
+// sqlASCII is a PostgreSQL database whose string functions count bytes. Few tests need it, so it is
+// not in databases.
+const sqlASCII = "postgres-sql-ascii"
+
 // modes lists the guard's modes. In the empty mode, keys are ignored.
 var modes = []runtime.Mode{"", runtime.ModeTwoPhase, runtime.ModeTransactional}
 
 // newConfig adds a new database, a warehouse and a silent logger to a configuration.
 func newConfig(t testing.TB, config catalog.Config, databaseKind string) catalog.Config {
 	t.Helper()
-	db, err := sqlstore.OpenDB(t.Context(), databases[databaseKind](t), sqlstore.Options{})
+	newDatabase := databases[databaseKind]
+	if databaseKind == sqlASCII {
+		newDatabase = func(t testing.TB) string { return testdb.Postgres(t).EncodedDatabase(t, "SQL_ASCII") }
+	}
+	db, err := sqlstore.OpenDB(t.Context(), newDatabase(t), sqlstore.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -44,7 +45,9 @@ func open(t *testing.T, dsn string) *bun.DB {
 // onEach runs a test on a migrated database of each kind.
 func onEach(t *testing.T, test func(t *testing.T, d *database.DB)) {
 	t.Parallel()
-	for name, dsn := range dsns {
+	kinds := maps.Clone(dsns)
+	kinds["postgres-sql-ascii"] = func(t *testing.T) string { return testdb.Postgres(t).EncodedDatabase(t, "SQL_ASCII") }
+	for name, dsn := range kinds {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			db := open(t, dsn(t))
@@ -149,6 +152,47 @@ func TestNames(t *testing.T) {
 			}
 			return nil
 		})
+	})
+}
+
+// Lookups below a directory match its name exactly, whether the database counts bytes or characters.
+func TestEntriesBelowDirectory(t *testing.T) {
+	onEach(t, func(t *testing.T, d *database.DB) {
+		names := []string{"a", "A", "ä", "ää", "无", "😀", "%", "_", "?0", "a'b", `a\b`}
+		write(t, d, func(ctx context.Context, tx *database.Tx) error {
+			if _, err := tx.CreateNamespace(ctx, []string{"a"}, nil); err != nil {
+				return err
+			}
+			n, err := tx.Namespace(ctx, []string{"a"}, database.Shared)
+			if err != nil {
+				return err
+			}
+			for _, name := range names {
+				e := &database.Entry{NamespaceID: n.ID, Name: name, Kind: database.Table, Folders: database.Folders{
+					Location: "/now/" + name + "/table", Metadata: "/metadata/" + name + "/table",
+				}}
+				if _, err := tx.Insert(ctx, e); err != nil {
+					return err
+				}
+				if err := tx.AddEarlierLocation(ctx, e, "/earlier/"+name+"/table"); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+		ctx, r := t.Context(), d.Read()
+		for _, name := range names {
+			check := func(entries []*database.LocatedEntry, err error) {
+				t.Helper()
+				if err != nil || len(entries) != 1 || entries[0].Name != name {
+					t.Errorf("found %d entries below %q (error %v), want only the table of that name", len(entries), name, err)
+				}
+			}
+			check(r.EntriesInFolders(ctx, []string{"/other"}, "/now/"+name))
+			check(r.EntriesAround(ctx, "/now/"+name, nil))
+			check(r.EntriesAround(ctx, "/metadata/"+name, nil))
+			check(r.EntriesMovedFrom(ctx, "/earlier/"+name, nil))
+		}
 	})
 }
 

@@ -5,9 +5,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/uptrace/bun"
+
+	"github.com/onceberg/onceberg/internal/database/sqldialect"
 )
 
 // EntriesAround returns the tables and views that may share files with dir: those whose location or
@@ -23,7 +24,7 @@ func (r *Reader) EntriesAround(ctx context.Context, dir string, parents []string
 		Join("JOIN iceberg_namespaces AS n ON n.id = e.namespace_id").Join("LEFT JOIN iceberg_folders AS f ON f.entry_id = e.id").
 		ColumnExpr("e.id, e.kind, e.name, e.metadata_location, f.location, n.name AS namespace").
 		Where("f.location IS NULL OR f.location IN (?) OR f.metadata_folder = ?", bun.List(append([]string{dir}, parents...)), dir).
-		WhereOr("substr(f.location, 1, ?0) = ?1 OR substr(f.metadata_folder, 1, ?0) = ?1", utf8.RuneCountInString(below), below).
+		WhereOr("? OR ?", sqldialect.HasPrefix(r.db, "f.location", below), sqldialect.HasPrefix(r.db, "f.metadata_folder", below)).
 		Scan(ctx, &entries)
 	if err != nil {
 		return nil, r.WrapError("look for tables and views that overlap a directory", err)
@@ -63,7 +64,7 @@ func (r *Reader) EntriesMovedFrom(ctx context.Context, dir string, parents []str
 		Join("JOIN iceberg_tables AS e ON e.id = f.metadata_folder").Join("JOIN iceberg_namespaces AS n ON n.id = e.namespace_id").
 		ColumnExpr("e.id, e.kind, e.name, e.metadata_location, f.location, n.name AS namespace").
 		Where("f.location IN (?)", bun.List(append([]string{dir}, parents...))).
-		WhereOr("substr(f.location, 1, ?) = ?", utf8.RuneCountInString(dir)+1, dir+"/").
+		WhereOr("?", sqldialect.HasPrefix(r.db, "f.location", dir+"/")).
 		Scan(ctx, &entries)
 	if err != nil {
 		return nil, r.WrapError("look for tables and views that previously used a directory", err)

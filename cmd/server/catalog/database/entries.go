@@ -3,10 +3,10 @@ package database
 import (
 	"context"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/uptrace/bun"
 
+	"github.com/onceberg/onceberg/internal/database/sqldialect"
 	"github.com/onceberg/onceberg/internal/database/sqlpool"
 )
 
@@ -192,8 +192,7 @@ func (r *Reader) EntriesInFolders(ctx context.Context, dirs []string, below stri
 		ColumnExpr("e.id, e.kind, e.name, e.metadata_location, f.location, n.name AS namespace").
 		Where("f.location IN (?) OR f.metadata_folder IN (?)", bun.List(dirs), bun.List(dirs))
 	if below != "" {
-		below = strings.TrimSuffix(below, "/") + "/"
-		q = q.WhereOr("substr(f.location, 1, ?) = ?", utf8.RuneCountInString(below), below)
+		q = q.WhereOr("?", sqldialect.HasPrefix(r.db, "f.location", strings.TrimSuffix(below, "/")+"/"))
 	}
 	var entries []*LocatedEntry
 	if err := q.Scan(ctx, &entries); err != nil {

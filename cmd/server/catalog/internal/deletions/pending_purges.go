@@ -8,13 +8,13 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/uptrace/bun"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
 	"github.com/onceberg/onceberg/cmd/server/internal/deletionstate"
+	"github.com/onceberg/onceberg/internal/database/sqldialect"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 	"github.com/onceberg/onceberg/internal/wait"
 )
@@ -106,12 +106,11 @@ const deletionColumns = "d.id, d.what, d.location, d.attempts, d.due_at"
 
 // pendingPurges returns the purges whose files a claim on one of dirs would protect.
 func (q *Queue) pendingPurges(ctx context.Context, r *database.Reader, dirs ...database.Claim) (pending []pendingDeletion, err error) {
-	mayOverlap := "f.location IS NULL" + strings.Repeat(" OR f.location IN (?) OR substr(f.location, 1, ?) = ?", len(dirs))
+	mayOverlap := "f.location IS NULL" + strings.Repeat(" OR f.location IN (?) OR ?", len(dirs))
 	var args []any
 	for _, f := range dirs {
 		above := append(files.ParentFolders(f.Path), f.Path)
-		below := f.Path + "/"
-		args = append(args, bun.List(above), utf8.RuneCountInString(below), below)
+		args = append(args, bun.List(above), sqldialect.HasPrefix(r.Conn(), "f.location", f.Path+"/"))
 	}
 	err = r.Conn().NewSelect().
 		TableExpr("iceberg_deletions AS d").Join("LEFT JOIN iceberg_folders AS f ON f.metadata_folder = d.location").
