@@ -220,14 +220,16 @@
 //     and writes the record in a second one. It doesn't override an administrator's read-only
 //     default.
 //   - sql_mode, character set: The store encodes responses in a way that doesn't depend on them.
-//   - binlog_format: If the default is STATEMENT, the store skips the timestamp check, which would
-//     fail on a lagging replica.
+//   - binlog_format: Use ROW or MIXED. With STATEMENT, InnoDB rejects every write at READ COMMITTED,
+//     which sqlstore.OpenDB selects by default. At REPEATABLE READ the store can write, but skips the
+//     timestamp check, which would fail on a lagging replica.
 //   - Isolation level: The store works at every level. At READ UNCOMMITTED, it rereads each record
 //     at a stricter level, which costs several round trips.
 //   - sql_select_limit, sql_safe_updates, time_zone: The store doesn't depend on them.
 //   - innodb_lock_wait_timeout, innodb_rollback_on_timeout: After a timeout, the store checks
 //     whether the transaction is still open.
-//   - max_allowed_packet: An oversized record fails with an error that names the setting.
+//   - max_allowed_packet: An oversized record fails with an error that names the setting. Above
+//     64 MiB, also raise the driver's own limit with maxAllowedPacket in the DSN.
 //
 // On MySQL, sqlstore.OpenDB also corrects each connection's defaults. That isn't possible on your
 // own pool, so there [Migrate] fails and names the setting if autocommit, completion_type, sql_mode
