@@ -41,8 +41,10 @@ func newDiffCommand(c *config) *cobra.Command {
 			"Only the settings whose flags are listed below affect the comparison. The secret and\n" +
 			"stored fields affect only the lines that name what an operation doesn't store.",
 		Example: "  gen diff rest-catalog-1.10.yaml rest-catalog-1.11.yaml",
-		Args:    cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, files []string) error {
+			if len(files) != 2 {
+				return fmt.Errorf("expected two files, the old spec and the new spec, got %d; run gen diff OLD NEW", len(files))
+			}
 			settings, err := c.readConfig(cmd)
 			if err != nil {
 				return err

@@ -130,7 +130,9 @@ func TestErrors(t *testing.T) {
 		"unknown flag":         {[]string{"--speck", "x"}, "unknown flag: --speck"},
 		"unknown command":      {[]string{"generat"}, "unknown command"},
 		"unknown format":       {[]string{"report", "--spec", payments, "--format", "pdf"}, `--format: "pdf"`},
-		"diff of one document": {[]string{"diff", payments}, "accepts 2 arg(s)"},
+		"diff without files":   {[]string{"diff"}, "the old spec and the new spec, got 0"},
+		"diff of one document": {[]string{"diff", payments}, "the old spec and the new spec, got 1"},
+		"diff of three files":  {[]string{"diff", payments, payments, payments}, "the old spec and the new spec, got 3"},
 		"import without flags": {[]string{"import"}, `required flag(s) "from", "source"`},
 	}
 	for name, c := range cases {
