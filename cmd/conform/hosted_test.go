@@ -83,6 +83,23 @@ func TestCertificates(t *testing.T) {
 	expectRun(t, 0, "", append(args, "--client-cert", writeTemp(t, certificate+key))...)
 }
 
+func TestHTTPSOnPlainServer(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, configWithKeys) }))
+	defer server.Close()
+	url := "https://" + server.Listener.Addr().String()
+	for _, args := range [][]string{
+		{url},
+		{url, "--credential", "id:secret"},
+		{server.URL, "--credential", "id:secret", "--oauth2-server-uri", url},
+		{"catalog", url},
+		{"cluster", server.URL, url},
+		{"engine", "--catalog", url, "--check", "true", "--", "true"},
+	} {
+		expectRun(t, 2, "change https:// to http://", args...)
+	}
+}
+
 func TestHTTPSProxy(t *testing.T) {
 	var tunnel atomic.Value
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -241,6 +241,9 @@ func (s *Client) sendWithToken(ctx context.Context, r Request, o SendOptions, to
 
 func (s *Client) roundTrip(r *http.Request) Response {
 	got, err := s.Transport.RoundTrip(r)
+	if record, _ := errors.AsType[tls.RecordHeaderError](err); record.Conn != nil { // set only if the first bytes weren't TLS
+		err = fmt.Errorf("%w; if the server uses plain HTTP, change https:// to http://", err)
+	}
 	if err != nil {
 		return Response{Err: networkError{err}}
 	}
