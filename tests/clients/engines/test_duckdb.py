@@ -4,6 +4,10 @@ import os
 import uuid
 from collections.abc import Iterator
 
+# The time partition test notices a missing SET GLOBAL TimeZone only west of UTC. DuckDB reads TZ on
+# import.
+os.environ["TZ"] = "America/Los_Angeles"
+
 import duckdb
 import pytest
 from duckdb_rows import connect
@@ -57,6 +61,8 @@ def test_create_as_select(lake, table):
 
 
 def test_update_in_utc_repairs_time_partitions(lake, table):
+    default_zone = duckdb.connect().execute("SELECT current_setting('TimeZone')").fetchone()
+    assert default_zone == (os.environ["TZ"],), "duckdb was imported before TZ was set"
     visits = f"{table}_visits"
     one_day = f"{visits} WHERE seen >= '2026-01-15 00:00:00+00' AND seen < '2026-01-16 00:00:00+00'"
     lake.execute(f"CREATE TABLE {visits} (id BIGINT, seen TIMESTAMPTZ) PARTITIONED BY (day(seen))")
