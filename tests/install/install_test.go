@@ -72,18 +72,7 @@ func TestInstall(t *testing.T) {
 	tagRelease(t, clone)
 	version := run(t, clone, "scripts/library-version print")
 	t.Run("make install", func(t *testing.T) { installFromClone(t, clone) })
-	t.Run("go install", func(t *testing.T) {
-		bin := t.TempDir()
-		t.Setenv("GOBIN", bin)
-		manual, err := os.ReadFile(filepath.Join(clone, "docs", "README.md"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, command := range regexp.MustCompile(`go install \S+@latest`).FindAllString(string(manual), -1) {
-			run(t, bin, command)
-		}
-		exerciseCommands(t, bin, " v1.999.0")
-	})
+	t.Run("go install @latest", func(t *testing.T) { exerciseCommands(t, goInstall(t, clone, "latest"), " v1.999.0") })
 	t.Run("archive", func(t *testing.T) {
 		run(t, clone, `TARGETS=$(go env GOOS)/$(go env GOARCH) make dist; cd dist; shasum -a 256 --check SHA256SUMS; tar -xzf onceberg_*.tar.gz`)
 		dist := filepath.Join(clone, "dist")
@@ -101,12 +90,42 @@ func TestInstall(t *testing.T) {
 			t.Errorf("after %q, the project uses %s, want %s", upgrade, got, want)
 		}
 	})
+	t.Run("replaced modules", func(t *testing.T) {
+		dir := t.TempDir()
+		run(t, dir, "go mod init example.com/team; go get "+module+"/cmd/gen@v1.999.0 "+module+"/cmd/server@v1.999.0; "+
+			`go mod edit -replace "`+module+`=$CLONE" -replace "`+module+`/cmd/server=$CLONE/cmd/server"`)
+		for _, program := range []string{"gen", "server"} {
+			if got := run(t, dir, "go run "+module+"/cmd/"+program+" --version"); !strings.Contains(got, "(devel)") {
+				t.Errorf("%s --version printed %q, want (devel) for the clone that it runs", program, got)
+			}
+		}
+	})
 	t.Run("clone of a tag", func(t *testing.T) {
 		got := run(t, t.TempDir(), `git clone -q --single-branch --branch cmd/server/v1.999.0 "$CLONE" .; scripts/library-version print`)
 		if got != version {
 			t.Errorf("the library's version is %s, want %s", got, version)
 		}
 	})
+	// This comes last, because it moves main past the tags.
+	t.Run("go install @main", func(t *testing.T) {
+		commit := run(t, clone, commitAll+" --allow-empty; git rev-parse HEAD")
+		exerciseCommands(t, goInstall(t, clone, "main"), "-"+commit[:12])
+	})
+}
+
+// goInstall runs the manual's "go install" commands with the given version query, and returns the
+// directory of the binaries.
+func goInstall(t *testing.T, clone, query string) (bin string) {
+	bin = t.TempDir()
+	t.Setenv("GOBIN", bin)
+	manual, err := os.ReadFile(filepath.Join(clone, "docs", "README.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, match := range regexp.MustCompile(`(go install \S+@)latest`).FindAllStringSubmatch(string(manual), -1) {
+		run(t, bin, match[1]+query)
+	}
+	return bin
 }
 
 // installFromClone checks that a gen built by "make install" finds its clone from any directory.
