@@ -2,6 +2,7 @@ package sqlstore
 
 import (
 	"context"
+	"log/slog"
 	"time"
 
 	"github.com/uptrace/bun"
@@ -34,12 +35,19 @@ func openPostgres(ctx context.Context, dsn string, options Options) (*bun.DB, er
 	}
 	pool := openPool(sqldialect.Postgres, connector, options.MaxPoolSize, maxIdleTime, sqlpool.Extras{InlineCommit: options.Pgx})
 	db, err := pingOrClose(ctx, bun.NewDB(pool, pgdialect.New()))
-	var name, encoding string
-	// SQL_ASCII stores UTF-8 unchanged. Other encodings reject some characters and sort differently.
-	if err == nil && db.QueryRowContext(ctx, "SELECT current_database(), getdatabaseencoding()").Scan(&name, &encoding) == nil &&
-		encoding != "UTF8" && encoding != "SQL_ASCII" {
-		options.Logger.WarnContext(ctx, "the database's encoding is not UTF8, so requests with non-ASCII text can fail or return "+
-			"incomplete results; dump the database and restore it into a UTF8 one", "database", name, "encoding", encoding)
+	if err == nil {
+		warnAboutEncoding(ctx, db, options.Logger)
 	}
 	return db, err
+}
+
+// warnAboutEncoding logs a warning if the database rejects some characters or sorts them differently
+// than UTF8. SQL_ASCII does neither, because it stores the bytes unchanged.
+func warnAboutEncoding(ctx context.Context, db *bun.DB, log *slog.Logger) {
+	var name, encoding string
+	err := db.QueryRowContext(ctx, "SELECT current_database(), getdatabaseencoding()").Scan(&name, &encoding)
+	if err == nil && encoding != "UTF8" && encoding != "SQL_ASCII" {
+		log.WarnContext(ctx, "the database's encoding is not UTF8, so requests with non-ASCII text can fail or return "+
+			"incomplete results; dump the database and restore it into a UTF8 one", "database", name, "encoding", encoding)
+	}
 }
