@@ -112,7 +112,7 @@ func (s Shapes) link() map[string]*linkedShape {
 func (s *linkedShape) setTagTypes() {
 	for _, variants := range s.tagged {
 		for _, variant := range variants {
-			s.tagTypes |= variant.notNull().fieldShape(s.tag, maxFormUnions).orAny().types
+			s.tagTypes |= variant.notNull().fieldShape(nil, s.tag, maxFormUnions).orAny().types
 		}
 	}
 	s.tagTypes = cmp.Or(s.tagTypes&scalarTypes, JSONString)

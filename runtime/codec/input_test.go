@@ -138,6 +138,7 @@ func TestEmptyHeaderElements(t *testing.T) {
 	} {
 		r := httptest.NewRequest(http.MethodGet, "/", nil)
 		r.Header.Set("List", test.header)
+		r.Header.Set("Accept", test.header)
 		request := NewRequest(r, checker)
 		got := fmt.Sprintf("%q", OptionalList[string](request.Header("List").Check(test.shape)))
 		if err := request.Err(); err != nil {
@@ -145,6 +146,11 @@ func TestEmptyHeaderElements(t *testing.T) {
 		}
 		if !strings.Contains(got, test.want) {
 			t.Errorf("%s %q: got %s, want %s", test.shape, test.header, got, test.want)
+		}
+		// Accept differs only in that it is never rejected.
+		accepted := fmt.Sprintf("%q", OptionalList[string](request.Header("Accept").Check(test.shape)))
+		if request.Err() == nil && accepted != got {
+			t.Errorf("%s %q: got %s for Accept, want %s", test.shape, test.header, accepted, got)
 		}
 	}
 }
@@ -198,17 +204,29 @@ func TestBlankFormFields(t *testing.T) {
 		"integer":  {Types: JSONInteger},
 		"integer?": {Types: JSONInteger | JSONNull},
 		"string?":  {Types: JSONString | JSONNull},
+		"union":    {Types: JSONObject, Discriminator: "kind", Variants: map[string]string{"a": "form", "b": "named"}},
+		"either":   {AnyOf: []string{"form", "named"}},
+		"named":    {Types: JSONObject, Members: map[string]string{"size": "string?"}},
 	})
 	const mediaType = "application/x-www-form-urlencoded"
-	for body, want := range map[string]string{"size=": `{"size":null}`, "note=": `{"note":""}`, "count=": "", "size=x": ""} {
+	for _, test := range []struct{ shape, body, want string }{
+		{"form", "size=", `{"size":null}`},
+		{"form", "note=&size=", `{"note":"","size":null}`},
+		{"form", "count=", ""},
+		{"form", "size=x", ""},
+		{"union", "kind=a&size=", `{"kind":"a","size":null}`},
+		{"either", "size=", `{"size":""}`},
+		{"union", "kind=b&size=", `{"kind":"b","size":""}`},
+	} {
+		body, want := test.body, test.want
 		newRequest := func() *Request {
 			r := httptest.NewRequest(http.MethodPost, "/", strings.NewReader(body))
 			r.Header.Set("Content-Type", mediaType)
 			return NewRequest(r, checker)
 		}
 		asJSON, asValues := newRequest(), newRequest()
-		got := Body[json.RawMessage](asJSON, "form", mediaType)
-		Body[url.Values](asValues, "form", mediaType)
+		got := Body[json.RawMessage](asJSON, test.shape, mediaType)
+		Body[url.Values](asValues, test.shape, mediaType)
 		if isValid := want != ""; (asJSON.Err() == nil) != isValid || (asValues.Err() == nil) != isValid || isValid && string(got) != want {
 			t.Errorf("%s: got %s with the errors %v and %v, want %q", body, got, asJSON.Err(), asValues.Err(), want)
 		}
