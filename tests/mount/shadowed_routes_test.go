@@ -27,7 +27,7 @@ type wallet struct {
 }
 
 var pay = &runtime.Operation{
-	ID: "pay", Method: "POST", Path: "/accounts/{id}/payments", Status: http.StatusNoContent,
+	ID: "pay", Method: "POST", Path: "/v1/{prefix}/accounts/{id}/payments", Status: http.StatusNoContent,
 	Idempotent: true, KeyHeader: "Idempotency-Key", CheckKey: func(string) error { return nil },
 }
 
@@ -92,7 +92,7 @@ func authenticateAndCache(next http.Handler) http.Handler {
 
 func TestShadowedRouteIsLoggedOnce(t *testing.T) {
 	t.Parallel()
-	const route = "/accounts/:id/payments"
+	const route = "/v1/:prefix/accounts/:id/payments"
 	type guard = *runtime.Guard
 	for name, c := range map[string]struct {
 		// then continues a setup that has mounted the API at the root, with g.
@@ -101,9 +101,9 @@ func TestShadowedRouteIsLoggedOnce(t *testing.T) {
 		want int
 	}{
 		"replaced":               {func(a wallet, _, _ guard) { a.post(route, nil) }, "", 1},
-		"other parameter name":   {func(a wallet, _, _ guard) { a.post("/accounts/:name/payments", nil) }, "", 1},
+		"other parameter name":   {func(a wallet, _, _ guard) { a.post("/v1/:bank/accounts/:name/payments", nil) }, "", 1},
 		"no leading slash":       {func(a wallet, _, _ guard) { a.post(route[1:], nil) }, "", 1},
-		"more specific route":    {func(a wallet, _, _ guard) { a.post("/accounts/7/payments", nil) }, "", 1},
+		"hard-coded prefix":      {func(a wallet, _, _ guard) { a.post("/v1/p/accounts/:id/payments", nil) }, "", 1},
 		"replaced, two mounts":   {func(a wallet, g, _ guard) { a.mount("/v2", payRoutes(g)); a.post(route, nil) }, "", 1},
 		"replaced, two guards":   {func(a wallet, _, g guard) { a.mount("/v2", payRoutes(g)); a.post(route, nil) }, "", 1},
 		"replaced, with Protect": {func(a wallet, g, _ guard) { a.protect(g); a.post(route, nil) }, "", 1},
@@ -117,6 +117,7 @@ func TestShadowedRouteIsLoggedOnce(t *testing.T) {
 		"two mounts":                {func(a wallet, g, _ guard) { a.mount("/v2", payRoutes(g)) }, "/v2", 0},
 		"two guards":                {func(a wallet, _, g guard) { a.mount("/v2", payRoutes(g)) }, "/v2", 0},
 		"second mount, no guard":    {func(a wallet, _, _ guard) { a.mount("/v2", payRoutes(nil)) }, "/v2", 0},
+		"more specific route":       {func(a wallet, _, _ guard) { a.post("/v1/:prefix/accounts/7/payments", nil) }, "", 0},
 		"route with the same end":   {func(a wallet, _, _ guard) { a.post("/admin"+route, nil) }, "/admin", 0},
 		"own route with Middleware": {func(a wallet, g, _ guard) { a.post(route, g) }, "", 0},
 	} {
@@ -128,7 +129,7 @@ func TestShadowedRouteIsLoggedOnce(t *testing.T) {
 				a.mount("", payRoutes(g))
 				c.then(a, g, other)
 				for i, middleware := range []string{"none", "none", "cache", "new context"} {
-					got := version{base: c.base}.send(a, "POST /accounts/7/payments", "Idempotency-Key", middleware, "Middleware", middleware)
+					got := version{base: c.base}.send(a, "POST /v1/p/accounts/7/payments", "Idempotency-Key", middleware, "Middleware", middleware)
 					logs := log.String() + otherLog.String()
 					hasWantedErrors := strings.Count(logs, "level=ERROR") == c.want && strings.Count(logs, "without passing through the guard") == c.want
 					if got.Code != pay.Status || !hasWantedErrors {
