@@ -47,6 +47,8 @@ func onEach(t *testing.T, test func(t *testing.T, d *database.DB)) {
 	t.Parallel()
 	kinds := maps.Clone(dsns)
 	kinds["postgres-sql-ascii"] = func(t *testing.T) string { return testdb.Postgres(t).EncodedDatabase(t, "SQL_ASCII") }
+	kinds["mysql-binary"] = func(t *testing.T) string { return dsns["mysql"](t) + "?charset=binary" }
+	kinds["mysql-latin1"] = func(t *testing.T) string { return dsns["mysql"](t) + "?charset=latin1" }
 	for name, dsn := range kinds {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
