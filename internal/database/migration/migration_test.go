@@ -1,6 +1,7 @@
 package migration_test
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"path/filepath"
@@ -120,5 +121,37 @@ func TestPrintedScriptTimesOutDuringBackup(t *testing.T) {
 	}
 	if err := run("-- " + second); err != nil {
 		t.Errorf("on a database that has the migration: %v", err)
+	}
+}
+
+// replica is a bun resolver that sends every query to another database.
+type replica struct{ *bun.DB }
+
+func (r replica) ResolveConn(context.Context, bun.Query) bun.IConn { return r.DB.DB }
+
+// queryLog is a bun hook that collects statements.
+type queryLog struct{ strings.Builder }
+
+func (*queryLog) BeforeQuery(ctx context.Context, _ *bun.QueryEvent) context.Context { return ctx }
+
+func (l *queryLog) AfterQuery(_ context.Context, event *bun.QueryEvent) { l.WriteString(event.Query) }
+
+func TestMigrationsBypassReplicaButNotHooks(t *testing.T) {
+	t.Parallel()
+	for name, dsn := range dsns {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			primary := open(t, dsn(t))
+			lagging := replica{open(t, dsn(t))}
+			var log queryLog
+			db := bun.NewDB(primary.DB, primary.Dialect(), bun.WithConnResolver(lagging)).WithQueryHook(&log)
+			set := newMigrations()
+			if err := errors.Join(set.Migrate(t.Context(), db), set.CheckMigrations(t.Context(), db)); err != nil {
+				t.Error(err)
+			}
+			if !strings.Contains(log.String(), "ALTER TABLE once") {
+				t.Errorf("the query hook saw %q, want the migrations' statements", &log)
+			}
+		})
 	}
 }
