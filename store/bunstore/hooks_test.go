@@ -10,6 +10,7 @@ import (
 	"github.com/uptrace/bun"
 
 	"github.com/onceberg/onceberg/store/bunstore"
+	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
 type afterQueryHook func(context.Context, *bun.QueryEvent)
@@ -89,6 +90,30 @@ func TestCommitAndRollbackHooksGetConnection(t *testing.T) {
 			n.wantNotes(t, want)
 		}
 	})
+}
+
+// On pgx, a keyed request's COMMIT is sent together with its record.
+func TestQueryHookSeesEveryCommit(t *testing.T) {
+	t.Parallel()
+	admin, dsn := databases[0].openMigrated(t)
+	createAccounts(t, admin)
+	for _, keyed := range []bool{false, true} {
+		var seen string
+		hook := afterQueryHook(func(_ context.Context, event *bun.QueryEvent) {
+			isEnd := event.Query == "COMMIT" || event.Query == "ROLLBACK"
+			if isEnd && event.Err == nil {
+				seen += event.Query
+			}
+		})
+		s, _ := sqlstore.New(openDB(t, dsn, sqlstore.Options{Pgx: true}).WithQueryHook(hook), sqlstore.Options{})
+		err := transact(t.Context(), withLongTimeouts(s), keyed, func(ctx context.Context) error {
+			return deposit(ctx, bunstore.DB(ctx, nil), "a")
+		})
+		s.Close()
+		if err != nil || seen != "COMMIT" {
+			t.Errorf("keyed = %t: the hook saw %q and the error is %v, want one COMMIT", keyed, seen, err)
+		}
+	}
 }
 
 // bun calls the hooks twice for a query on a *bun.Tx, the second time during the first.
