@@ -248,6 +248,34 @@ func TestJoiningAnotherPoolIsLogged(t *testing.T) {
 	})
 }
 
+func TestIgnoredArgumentOfDBIsLogged(t *testing.T) {
+	onEachNotebookOf(t, databases[:1], func(t *testing.T, plain notebook) {
+		own := plain.Base()
+		other := open(t, databases[0].newDSN(t)).Base()
+		conn, _ := own.Conn(t.Context())
+		defer conn.Close()
+		tx, _ := other.Begin()
+		defer tx.Rollback()
+		type wrapper struct{ bun.IDB }
+		hooked := own.WithQueryHook(afterQueryHook(func(context.Context, *bun.QueryEvent) {}))
+
+		for _, ignored := range []bun.IDB{other, wrapper{other}, own.WithNamedArg("shop", 1), hooked, conn, &conn, tx} {
+			n := plain.withLog(t)
+			n.checkJoins(t, "", func(ctx context.Context) error {
+				return bunstore.DB(ctx, own).RunInTx(ctx, nil, func(ctx context.Context, nested bun.Tx) error {
+					for _, same := range []bun.IDB{nil, (*bun.DB)(nil), wrapper{own}, nested, nested.NewSelect().DB()} {
+						bunstore.DB(ctx, same)
+					}
+					return nil
+				})
+			})
+			n.wantLog(t)
+			n.checkJoins(t, "a", func(ctx context.Context) error { return addNote(ctx, bunstore.DB(ctx, ignored), "a") })
+			n.wantLog(t, "WARN", "sqlstore.DB")
+		}
+	})
+}
+
 func TestSessionLockIsLoggedAndEndsWithMutation(t *testing.T) {
 	onEachNotebook(t, func(t *testing.T, plain notebook) {
 		if plain.kind == "sqlite" { // it has no such lock

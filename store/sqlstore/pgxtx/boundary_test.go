@@ -62,6 +62,11 @@ func TestJoiningAnotherPoolIsLogged(t *testing.T) {
 	for name, joined := range map[string]*pgxpool.Pool{"own": pool, "other": newPool(t), "busy": busy, "twin": twin} {
 		for _, use := range []func(context.Context, pgxtx.Pool) error{
 			func(ctx context.Context, db pgxtx.Pool) error { return db.QueryRow(ctx, "SELECT 1").Scan(nil) },
+			func(ctx context.Context, _ pgxtx.Pool) error {
+				_, errNil := pgxtx.DB(ctx, (*pgxpool.Pool)(nil)).Exec(ctx, "SELECT 1")
+				_, err := pgxtx.DB(ctx, joined).Exec(ctx, "SELECT 1")
+				return errors.Join(errNil, err)
+			},
 			func(ctx context.Context, db pgxtx.Pool) error {
 				return pgx.BeginFunc(ctx, db, func(pgx.Tx) error { return nil })
 			},

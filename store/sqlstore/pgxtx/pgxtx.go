@@ -28,7 +28,8 @@ type Querier interface {
 
 // DB returns the same transaction as bunstore.DB. It returns fallback if ctx has no transaction or
 // that transaction has committed. The transaction begins with the first statement, and its
-// statements fail once the handler has returned.
+// statements fail once the handler has returned. It always comes from the store's pool, so passing
+// another pool logs a warning once.
 //
 // In two-phase mode, the default, DB always returns fallback, so each statement commits by itself
 // and FOR UPDATE holds no lock. A lock or a multi-statement change then needs its own transaction.
@@ -46,18 +47,21 @@ func DB(ctx context.Context, fallback Querier) Querier {
 	if fallback != nil && !sqltx.Exists(ctx) { // the mutation is committed
 		return fallback
 	}
-	return querier{t: t}
+	return querier{t: t, pool: fallback}
 }
 
 // querier streams results from the transaction's connection, without buffering them.
-type querier struct{ t *sqltx.Tx }
+type querier struct {
+	t    *sqltx.Tx
+	pool Querier // the fallback passed to DB
+}
 
 // stdlibConn is a database/sql driver connection backed by pgx.
 type stdlibConn interface{ Conn() *pgx.Conn }
 
 // conn returns the connection for the next statement.
 func (q querier) conn(ctx context.Context, query string) (*pgx.Conn, error) {
-	return sharedQuerier{t: q.t}.conn(ctx, query)
+	return sharedQuerier{t: q.t, pool: q.pool}.conn(ctx, query)
 }
 
 func nativeConn(t *sqltx.Tx) (*pgx.Conn, error) {

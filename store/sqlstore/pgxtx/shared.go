@@ -19,10 +19,10 @@ import (
 type sharedQuerier struct {
 	t         *sqltx.Tx
 	savepoint *sqltx.Savepoint // nil outside the handler's own transactions
-	pool      Pool             // the pool passed to Join; nil in a savepoint and for DB
+	pool      Querier          // the pool passed to Join or DB; nil in a savepoint
 }
 
-// nativeConn returns the transaction's connection, and warns if it isn't from the joined pool.
+// nativeConn returns the transaction's connection, and warns if it isn't from q.pool.
 func (q sharedQuerier) nativeConn() (*pgx.Conn, error) {
 	conn, err := nativeConn(q.t)
 	if err == nil && isFromOtherPool(conn, q.pool) {
