@@ -140,7 +140,7 @@ func (h *wrappedHandler) serveGuarded(w http.ResponseWriter, r *http.Request, ro
 		return
 	}
 	// A read keeps its writer so that it can stream, and its panics are left to the server.
-	authorized, err := g.authorize(r.WithContext(&stateContext{r.Context(), state, r.Header}), state)
+	authorized, err := g.authorize(r.WithContext(&stateContext{r.Context(), state, r.Header, r.Host}), state)
 	switch {
 	case err != nil:
 		g.sendError(w, r, e.op, err)

@@ -145,3 +145,25 @@ func TestKeyIsBoundToBasePath(t *testing.T) {
 		}
 	})
 }
+
+func TestHostIsBoundOnlyIfListed(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		for _, listed := range [][]string{nil, {"host"}} {
+			server := newServer(t, func(w http.ResponseWriter, r *http.Request) error {
+				return respondWith(200, `{"host":"`+runtime.RequestHeader(r.Context(), "host")+`"}`)(w, r)
+			}, func(cfg *runtime.Config) { cfg.TenantHeaders = listed })
+			key := newKey()
+			sendTo := func(host string) *response {
+				return server.send(request{path: "http://" + host + tablesPath, key: key})
+			}
+			sendTo("a.example").want(200, `{"host":"a.example"}`)
+			sendTo("A.example").wantReplay(200, `{"host":"a.example"}`)
+			if listed == nil {
+				sendTo("b.example").wantReplay(200, `{"host":"a.example"}`)
+			} else {
+				sendTo("b.example").wantError(422, runtime.TypeKeyReused)
+			}
+		}
+	})
+}

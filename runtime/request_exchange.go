@@ -126,7 +126,7 @@ func (x *exchange) serve() (err error) {
 	x.traits = recovery.TraitsOf(x.r.Method, state.rule(), op.Status, state.position)
 	g.warnAboutPosition(x.r, state)
 
-	ctx, leave := g.arrive(&stateContext{x.r.Context(), state, x.r.Header}, x.r.Header, op)
+	ctx, leave := g.arrive(&stateContext{x.r.Context(), state, x.r.Header, x.r.Host}, x.r.Header, op)
 	defer leave()
 	x.setRequest(x.r.WithContext(ctx))
 	if hasKey {

@@ -89,6 +89,7 @@ func newState(op *Operation) *requestState { return &requestState{endpoint: endp
 type (
 	requestStateKey  struct{}
 	requestHeaderKey struct{}
+	requestHostKey   struct{}
 	wrappingKey      struct{} // for the state of the innermost request that Middleware serves
 )
 
@@ -98,6 +99,7 @@ type stateContext struct {
 	context.Context
 	state  *requestState
 	header http.Header
+	host   string
 }
 
 func (c *stateContext) Value(key any) any {
@@ -106,6 +108,8 @@ func (c *stateContext) Value(key any) any {
 		return c.state
 	case key == requestHeaderKey{}:
 		return c.header
+	case key == requestHostKey{}:
+		return c.host
 	case key == entry.OperationKey{}:
 		return c.state.op
 	case key == separators.SplitterKey{} && c.state.separators != nil:

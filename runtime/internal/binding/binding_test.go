@@ -117,3 +117,15 @@ func TestKeyIsBoundToTenant(t *testing.T) {
 		}
 	}
 }
+
+// Releases up to 0.19 store the digest of an empty Host, and compare only a name's first digest.
+func TestHostDigestSuitsEarlierReleases(t *testing.T) {
+	const earlier = " tenant=Host=e3b0c44298fc1c149afbf4c8"
+	r := newRequest(tables, "").HTTP
+	if got := binding.Tenant(r, []string{"Host"}); !strings.HasPrefix(got, earlier+"&Host=") {
+		t.Errorf("Tenant() = %q, want %q and a second digest", got, earlier)
+	}
+	if !binding.HasSameTenant(earlier, r) {
+		t.Error("HasSameTenant() = false for an earlier release's record")
+	}
+}
