@@ -310,3 +310,37 @@ func TestStaleKey(t *testing.T) {
 		bypass.wantRuns(1)
 	})
 }
+
+func TestOperationFromOtherPackageIsLoggedOnce(t *testing.T) {
+	t.Parallel()
+	sameID := *createTable
+	sameID.Path = "/v2/tables"
+	sameRoute := *createTable
+	sameRoute.ID = "addTable"
+	for name, test := range map[string]struct {
+		listed []*runtime.Operation
+		want   int
+	}{
+		"same ID":     {[]*runtime.Operation{&sameID}, 1},
+		"same route":  {[]*runtime.Operation{&sameRoute}, 1},
+		"served":      {[]*runtime.Operation{createTable}, 0},
+		"both listed": {[]*runtime.Operation{&sameID, createTable}, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				server := newServer(t, respondWith(200, "{}"), func(cfg *runtime.Config) {
+					cfg.ReadOnly = test.listed
+					cfg.RequireKey = test.listed
+				})
+				for range 2 {
+					server.send(request{key: newKey()}).want(200, "{}")
+				}
+				for _, setting := range []string{"ReadOnly", "RequireKey"} {
+					if got := strings.Count(server.log.String(), setting+" lists an operation"); got != test.want {
+						t.Errorf("got %d warnings about %s, want %d:\n%s", got, setting, test.want, server.log)
+					}
+				}
+			})
+		})
+	}
+}

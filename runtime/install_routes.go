@@ -292,6 +292,24 @@ func containsOperation(operations []*Operation, op *Operation) bool {
 	return slices.ContainsFunc(operations, func(other *Operation) bool { return isSameOperation(other, op) })
 }
 
+// warnAboutOtherPackage logs each served operation that Config lists only by its counterpart in
+// another package. It must wait for the first request, because a guard may serve several packages.
+func (g *Guard) warnAboutOtherPackage() {
+	served := g.served.list()
+	for setting, listed := range map[string][]*Operation{"ReadOnly": g.cfg.ReadOnly, "RequireKey": g.cfg.RequireKey} {
+		for _, op := range listed {
+			wasMeant := func(other *Operation) bool {
+				isCounterpart := other.ID == op.ID || other.routeWithoutNames() == op.routeWithoutNames()
+				return isCounterpart && !containsOperation(listed, other)
+			}
+			if !containsOperation(served, op) && slices.ContainsFunc(served, wasMeant) {
+				g.cfg.Logger.Warn("Config."+setting+" lists an operation from a different generated package, which has no effect; "+
+					"use the operation from the package that you serve", "operation", op.ID)
+			}
+		}
+	}
+}
+
 // PathsOfGET implements subrequest.Routes.
 func (s *servedOperations) PathsOfGET() []string {
 	s.mu.RLock()

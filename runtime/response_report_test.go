@@ -422,3 +422,42 @@ func TestTextKeysAreLoggedSafely(t *testing.T) {
 		}
 	})
 }
+
+func TestAuthorizeWithoutPrincipalIsLoggedOnce(t *testing.T) {
+	t.Parallel()
+	allow := func(context.Context, *runtime.Request) error { return nil }
+	token := http.Header{"Authorization": {"Bearer ann"}}
+	op := &runtime.Operation{
+		ID: "order", Method: http.MethodPost, Path: "/orders",
+		Idempotent: true, KeyHeader: keyHeader, CheckKey: func(string) error { return nil },
+	}
+	for name, test := range map[string]struct {
+		authorize      func(context.Context, *runtime.Request) error
+		header         http.Header
+		before, behind string // the principal that is set on each side of the guard
+		want           int
+	}{
+		"no principal":   {allow, token, "", "", 1},
+		"late principal": {allow, nil, "", "ann", 1},
+		"principal":      {allow, token, "ann", "", 0},
+		"anonymous":      {allow, nil, "", "", 0},
+		"no Authorize":   {nil, token, "", "", 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				server := newServer(t, nil, func(cfg *runtime.Config) { cfg.Authorize = test.authorize })
+				guarded := runtime.Middleware(server.guard, []*runtime.Operation{op})
+				server.http = guarded(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+					_ = respondWith(201, "{}")(w, r.WithContext(runtime.WithPrincipal(r.Context(), test.behind)))
+				}))
+				ctx := runtime.WithPrincipal(t.Context(), test.before)
+				for _, key := range []string{"order-1", "order-2"} {
+					server.send(request{path: op.Path, key: key, header: test.header, ctx: ctx}).want(201, "{}")
+				}
+				if got := strings.Count(server.log.String(), "Authorize is set without a principal"); got != test.want {
+					t.Errorf("got %d warnings, want %d:\n%s", got, test.want, server.log)
+				}
+			})
+		})
+	}
+}
