@@ -1,8 +1,10 @@
 package mount
 
 import (
+	"cmp"
 	"context"
 	"net/http"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -37,6 +39,12 @@ func payRoutes(guard *runtime.Guard) []codec.Route {
 	return table.Routes()
 }
 
+// requestedStatus returns the status that a test wants from the application's own route.
+func requestedStatus(r *http.Request) int {
+	status, _ := strconv.Atoi(r.Header.Get("Status"))
+	return cmp.Or(status, pay.Status)
+}
+
 func wallet4(middleware func(http.Handler) http.Handler) wallet {
 	e, hooked := echo4.New(), new(int)
 	e.OnAddRouteHandler = func(string, echo4.Route, echo4.HandlerFunc, []echo4.MiddlewareFunc) { *hooked++ }
@@ -45,7 +53,7 @@ func wallet4(middleware func(http.Handler) http.Handler) wallet {
 		Handler: e,
 		mount:   func(base string, routes []codec.Route) { echov4.Mount(e, e.Group(base), routes) },
 		post: func(path string, guard *runtime.Guard) {
-			handler := func(c echo4.Context) error { return c.NoContent(pay.Status) }
+			handler := func(c echo4.Context) error { return c.NoContent(requestedStatus(c.Request())) }
 			if guard != nil {
 				handler = echov4.Middleware(guard, []*runtime.Operation{pay})(handler)
 			}
@@ -64,7 +72,7 @@ func wallet5(middleware func(http.Handler) http.Handler) wallet {
 		Handler: e,
 		mount:   func(base string, routes []codec.Route) { echov5.Mount(e, e.Group(base), routes) },
 		post: func(path string, guard *runtime.Guard) {
-			handler := func(c *echo5.Context) error { return c.NoContent(pay.Status) }
+			handler := func(c *echo5.Context) error { return c.NoContent(requestedStatus(c.Request())) }
 			if guard != nil {
 				handler = echov5.Middleware(guard, []*runtime.Operation{pay})(handler)
 			}
@@ -107,6 +115,7 @@ func TestShadowedRouteIsLoggedOnce(t *testing.T) {
 		"replaced, two mounts":   {func(a wallet, g, _ guard) { a.mount("/v2", payRoutes(g)); a.post(route, nil) }, "", 1},
 		"replaced, two guards":   {func(a wallet, _, g guard) { a.mount("/v2", payRoutes(g)); a.post(route, nil) }, "", 1},
 		"replaced, with Protect": {func(a wallet, g, _ guard) { a.protect(g); a.post(route, nil) }, "", 1},
+		"group without a slash":  {func(a wallet, g, _ guard) { a.mount("v2", payRoutes(g)); a.post("/v2"+route, nil) }, "/v2", 1},
 		"Middleware on another route": {func(a wallet, g, _ guard) {
 			g.DeclareEndpoints([]string{pay.Endpoint()})
 			a.post("/admin"+route, g)
@@ -141,6 +150,30 @@ func TestShadowedRouteIsLoggedOnce(t *testing.T) {
 					t.Error("the application's hook no longer sees new routes")
 				}
 			})
+		}
+	}
+}
+
+func TestShadowedRouteIsLoggedAfterAnySuccess(t *testing.T) {
+	t.Parallel()
+	redirecting := *pay
+	redirecting.Status = http.StatusSeeOther
+	for status, want := range map[string]int{"200": 1, "303": 1, "302": 0, "400": 0} {
+		for _, isProtected := range []bool{false, true} {
+			for echo, a := range map[string]wallet{"echo4": wallet4(authenticateAndCache), "echo5": wallet5(authenticateAndCache)} {
+				g, log := newGuard(t)
+				table := codec.NewRouteTable([]*runtime.Operation{&redirecting})
+				table.Add(&redirecting, g, func(http.ResponseWriter, *http.Request) error { return nil })
+				a.mount("", table.Routes())
+				if isProtected {
+					a.protect(g)
+				}
+				a.post("/v1/:prefix/accounts/:id/payments", nil)
+				version{}.send(a, "POST /v1/p/accounts/7/payments", "Idempotency-Key", "1", "Status", status)
+				if got := strings.Count(log.String(), "without passing through the guard"); got != want {
+					t.Errorf("%s, status %s, Protect = %t: got %d errors, want %d", echo, status, isProtected, got, want)
+				}
+			}
 		}
 	}
 }
