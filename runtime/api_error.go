@@ -136,7 +136,8 @@ func WriteError(w http.ResponseWriter, r *http.Request, err error) {
 // IsFinal reports whether a response with this status is stored and replayed, which is true of 2xx
 // and most 4xx. It is false for 401, 403, 408, 419, 421, 425, 429 and 499, which depend on timing,
 // credentials or the connection, and for 5xx server failures. After those, a retry runs the handler
-// again, except that after a 5xx in two-phase mode, it does so only if a second run is safe.
+// again. In two-phase mode, however, 408, 499 and 5xx are unknown outcomes, so it does so only if a
+// second run is safe.
 //
 // The guard also stores a 3xx that is the operation's success response. It does not store a
 // generated handler's 415 for a wrong Content-Type, so the corrected request can reuse the key.
