@@ -89,6 +89,7 @@ func TestReconcile(t *testing.T) {
 	}{
 		"applied":                    {[]hookResult{applied}, conflict, 200, "hook", 0, true},
 		"applied, no body":           {[]hookResult{{result: runtime.ReconcileApplied}}, conflict, 500, runtime.TypeStateUnknown, 0, false},
+		"applied, nil pointer":       {[]hookResult{{runtime.ReconcileApplied, (*struct{})(nil), nil}}, conflict, 500, runtime.TypeStateUnknown, 0, false},
 		"applied, body is not JSON":  {[]hookResult{{runtime.ReconcileApplied, func() {}, nil}}, conflict, 500, runtime.TypeStateUnknown, 0, false},
 		"not applied, success":       {[]hookResult{notApplied}, success, 200, "{}", 1, true},
 		"not applied, conflict":      {[]hookResult{notApplied, notApplied}, conflict, 409, "X", 1, true},

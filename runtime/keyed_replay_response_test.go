@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"reflect"
 	"testing"
 	"testing/synctest"
 
@@ -29,6 +30,61 @@ func TestSummaryOfNoContentIsReplayedWithItsHeaders(t *testing.T) {
 			t.Errorf("Location = %q, want /trash/t", got)
 		}
 	})
+}
+
+func TestReplayMatchesFirstResponse(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		contentType, body string
+		fromHook          any // nil if the body is stored
+	}{
+		"stored":      {"text/csv", "a,b", nil},
+		"file":        {"application/pdf", "%PDF", []byte("%PDF")},
+		"JSON file":   {"application/json", `{ "a": 1 }`, new([]byte(`{ "a": 1 }`))},
+		"base64":      {"application/json", "\"JVBERg==\"\n", []byte("%PDF")},
+		"text":        {"text/plain", "a", new("a")},
+		"JSON string": {"application/json", "\"1\"\n", "1"},
+		"vendor JSON": {"application/vnd.api+json", "{}\n", struct{}{}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				r := request{method: http.MethodPut, path: tablePath, key: newKey()}
+				server := newServer(t, func(w http.ResponseWriter, r *http.Request) error {
+					if test.fromHook != nil {
+						runtime.Summarize(r.Context(), []byte("summary"))
+					}
+					runtime.SetHeader(r.Context(), "content-type", test.contentType)
+					runtime.SetHeader(r.Context(), "etag", `"1"`)
+					w.Header()["LOCATION"] = []string{"/t"}
+					runtime.WriteResponse(w, r, "application/json", []byte(test.body))
+					return nil
+				}, func(cfg *runtime.Config) {
+					cfg.Replay = func(ctx context.Context, _ *runtime.Request, _ []byte) (any, error) {
+						if got := runtime.Key(ctx); got != r.key {
+							t.Errorf("Key() = %q in Replay, want %q", got, r.key)
+						}
+						return test.fromHook, nil
+					}
+				})
+				want := http.Header{"Content-Type": {test.contentType}, "ETag": {`"1"`}, "Location": {"/t"}}
+				router := server.http
+				server.http = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+					for name := range want {
+						w.Header().Set(name, "default")
+					}
+					router.ServeHTTP(w, r)
+				})
+
+				first := server.send(r).want(200, test.body).Header()
+				replay := server.send(r).wantReplay(200, test.body).Header()
+				replay.Del("Idempotency-Replayed")
+				replay.Del("Cache-Control")
+				if !reflect.DeepEqual(first, want) || !reflect.DeepEqual(replay, want) {
+					t.Errorf("headers = %v and %v in the replay, want %v", first, replay, want)
+				}
+			})
+		})
+	}
 }
 
 // Authentication names a gateway's account first, and then the user that the gateway acts for.

@@ -22,6 +22,29 @@ import (
 // this capitalization.
 var replayedHeaders = []string{"Content-Type", "ETag", "Location"}
 
+// NormalizeHeader respells Content-Type, ETag and Location as records have them.
+func NormalizeHeader(header http.Header) {
+	for name, values := range header {
+		for _, standard := range replayedHeaders {
+			if name != standard && strings.EqualFold(name, standard) {
+				delete(header, name)
+				header[standard] = values
+			}
+		}
+	}
+}
+
+// RemoveDefaults removes Content-Type, ETag and Location from a replay's header if o has its own.
+// Values that middleware set ahead of the handler may not describe the stored response.
+func RemoveDefaults(header http.Header, o *store.Outcome) {
+	NormalizeHeader(header)
+	for _, name := range replayedHeaders {
+		if o.Header[name] != nil {
+			delete(header, name)
+		}
+	}
+}
+
 // Policy says which parts of an operation's responses may be stored.
 type Policy struct {
 	// Headers lists the canonical names of headers to store in addition to Content-Type, ETag and
