@@ -175,3 +175,20 @@ func TestAzureClosesConnection(t *testing.T) {
 		t.Errorf("HasFiles = %v, want Unavailable", err)
 	}
 }
+
+// ADLS Gen2 lists directories, which outlive their files. A flat account sends no resource type.
+func TestAzureDirectoriesAreNotFiles(t *testing.T) {
+	for properties, want := range map[string]bool{
+		"<ResourceType>directory</ResourceType>": false,
+		"<ResourceType>file</ResourceType>":      true,
+		"":                                       true,
+	} {
+		store := cloudStore(t, func(w http.ResponseWriter, _ *http.Request) {
+			io.WriteString(w, "<EnumerationResults><Blobs><Blob><Name>t/data</Name><Properties>"+properties+
+				"</Properties></Blob></Blobs></EnumerationResults>")
+		})
+		if got, err := store.HasFiles(t.Context(), azureRoot+"t", nil); err != nil || got != want {
+			t.Errorf("HasFiles with properties %q = %v, %v, want %v", properties, got, err, want)
+		}
+	}
+}
