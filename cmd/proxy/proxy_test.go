@@ -2,14 +2,18 @@ package main
 
 import (
 	"io"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/onceberg/onceberg/client"
+	"github.com/onceberg/onceberg/internal/proxy"
 	"github.com/onceberg/onceberg/internal/version"
 )
 
@@ -36,6 +40,47 @@ func TestEngineStaysOnTheProxy(t *testing.T) {
 			t.Errorf("the catalog got %s", read[0])
 		}
 	})
+}
+
+// newHandler returns the proxy's handler, for tests that read its log or its raw header names.
+func newHandler(t *testing.T, catalog http.HandlerFunc, options client.Options, log io.Writer) http.Handler {
+	t.Helper()
+	target, err := url.Parse(serveInMemory(t, catalog))
+	if err != nil {
+		t.Fatal(err)
+	}
+	base := pipes.newBase()
+	t.Cleanup(base.CloseIdleConnections)
+	options.Base = base
+	handler, err := proxy.New(target, options, slog.New(slog.NewTextHandler(log, nil)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return handler
+}
+
+// Envoy rejects Java 1.8's offer to upgrade to TLS, and Java 1.11 ignores "Etag".
+func TestHeadersSuitJava(t *testing.T) {
+	t.Parallel()
+	for _, status := range []int{http.StatusOK, http.StatusNotModified} {
+		handler := newHandler(t, func(w http.ResponseWriter, r *http.Request) {
+			if r.Header.Get("Upgrade") != "" || r.Header.Get("Connection") != "" {
+				t.Errorf("the catalog got headers %v, want no upgrade", r.Header)
+			}
+			w.Header().Set("ETag", `"1"`)
+			w.WriteHeader(status)
+			io.WriteString(w, applied.body)
+		}, client.Options{}, t.Output())
+		request := httptest.NewRequest(http.MethodGet, "http://localhost"+tablePath, nil)
+		request.Header = http.Header{"Connection": {"Upgrade"}, "Upgrade": {"TLS/1.2"}}
+		response := httptest.NewRecorder()
+		handler.ServeHTTP(response, request)
+		var header strings.Builder
+		response.Header().Write(&header)
+		if response.Code != status || !strings.Contains(header.String(), `ETag: "1"`) {
+			t.Errorf("got %d with headers %q, want %d with ETag in that spelling", response.Code, &header, status)
+		}
+	}
 }
 
 func TestTokenRequestIsRetried(t *testing.T) {

@@ -3,6 +3,7 @@ package deployments
 import (
 	"encoding/json"
 	"errors"
+	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -81,6 +82,26 @@ func TestHAProxyWithoutNodes(t *testing.T) {
 				t.Errorf("%s from %q returned %d with code %d, want 503 with %d", method, client, status, code, want)
 			}
 		}
+	}
+}
+
+// Java 1.11 caches a table only if the header is spelled "ETag", which net/http's client would hide.
+func TestHAProxyKeepsETagSpelling(t *testing.T) {
+	t.Parallel()
+	testkit.SkipIfShort(t, "needs HAProxy")
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("ETag", `"1"`)
+	}))
+	t.Cleanup(node.Close)
+	url := startHAProxy(t, node.Listener.Addr().String())
+	conn, err := net.Dial("tcp", strings.TrimPrefix(url, "http://"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	io.WriteString(conn, "GET / HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")
+	if response, err := io.ReadAll(conn); !strings.Contains(string(response), `ETag: "1"`) {
+		t.Errorf("got %q and error %v, want an ETag header in that spelling", response, err)
 	}
 }
 
