@@ -83,6 +83,32 @@ func TestHeadersSuitJava(t *testing.T) {
 	}
 }
 
+func TestCatalogWithoutKeysIsLoggedOnce(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		config string
+		noKeys bool
+		want   int
+	}{
+		{withoutKeys.body, false, 1},
+		{`{"idempotency-key-lifetime":null}`, false, 1},
+		{`{"idempotency-key-lifetime":"PT0S"}`, false, 1},
+		{withoutKeys.body, true, 0},
+		{withKeys.body, false, 0},
+		{withKeys.body, true, 0},
+	} {
+		var log strings.Builder
+		catalog := func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, c.config) }
+		handler := newHandler(t, catalog, client.Options{DisableKeys: c.noKeys}, &log)
+		for range 2 {
+			handler.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "http://localhost/v1/config", nil))
+		}
+		if got := strings.Count(log.String(), "does not advertise"); got != c.want {
+			t.Errorf("%+v: logged %d times:\n%s", c, got, &log)
+		}
+	}
+}
+
 func TestTokenRequestIsRetried(t *testing.T) {
 	t.Parallel()
 	issued, refused := reply{200, `{"access_token":"t","token_type":"bearer"}`}, reply{401, `{"error":"invalid_client"}`}
