@@ -8,7 +8,6 @@ import (
 	"io"
 	"maps"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -18,8 +17,7 @@ import (
 	"github.com/onceberg/onceberg/internal/yamlhint"
 )
 
-// readFile returns the settings in a YAML file, resolving relative paths against the file's
-// directory.
+// readFile returns the settings in a YAML file.
 func readFile(path string) (sourceTexts, error) {
 	if path == "" {
 		return nil, nil
@@ -133,7 +131,7 @@ func (f *fileReader) set(key Key, content *yaml.Node) {
 		f.addProblem("%s must be a single value (%s), not a list or a section", key.Name, key.ValueFormat())
 		return
 	}
-	f.texts[key.Name] = sourceText{resolvePath(key.ValueFormat(), text, filepath.Dir(f.path)), f.path}
+	f.texts[key.Name] = sourceText{text, f.path}
 }
 
 // joinItems joins the values of a list with commas. ok is false if an item is not a scalar.

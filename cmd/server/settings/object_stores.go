@@ -61,6 +61,9 @@ func (s *Settings) storageWarnings() (warnings []string) {
 	if endpoint != "" && !strings.HasPrefix(endpoint, "http://") && !strings.HasPrefix(endpoint, "https://") {
 		warnings = append(warnings, "catalog.io: s3.endpoint must begin with http:// or https://")
 	}
+	if strings.HasPrefix(s.Catalog.IO[iceio.GCSKeyPath], "~") {
+		warnings = append(warnings, "catalog.io: "+iceio.GCSKeyPath+tildeWarning)
+	}
 	return warnings
 }
 
