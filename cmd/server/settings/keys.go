@@ -67,7 +67,11 @@ func (s *Settings) serverKeys() []Key {
 		},
 		{"tls.cert", "", stringValue{&s.TLS.Cert, "file"}, "PEM file with the certificate chain; set with tls.key to serve HTTPS"},
 		{"tls.key", "", stringValue{&s.TLS.Key, "file"}, "PEM file with the certificate's private key"},
-		{"log.level", "info", choiceValue{&s.Log.Level, []string{"debug", "info", "warn", "error"}}, "minimum log level"},
+		{
+			"log.level", "info",
+			choiceValue{&s.Log.Level, []string{"debug", "info", "warn", "error"}},
+			"minimum log level; warnings about the settings are always logged",
+		},
 		{"log.format", LogText, choiceValue{&s.Log.Format, []string{LogText, LogJSON}}, "format of the logs written to standard error"},
 		{"log.audit", "true", boolValue{&s.AuditLog}, "log every change, denial and credential grant, regardless of log.level"},
 		{

@@ -11,7 +11,7 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/internal/logging"
 )
 
-func newMigrateCommand(file *string) *cobra.Command {
+func newMigrateCommand(file *configFlag) *cobra.Command {
 	var printOnly bool
 	cmd := &cobra.Command{
 		Use:   "migrate",

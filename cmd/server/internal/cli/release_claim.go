@@ -10,7 +10,7 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/internal/logging"
 )
 
-func newReleaseClaimCommand(file *string) *cobra.Command {
+func newReleaseClaimCommand(file *configFlag) *cobra.Command {
 	return &cobra.Command{
 		Use:   "release-claim CLAIM|DIRECTORY",
 		Short: "Release the claim on a directory that a table no longer uses",

@@ -16,7 +16,7 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/internal/node"
 )
 
-func newServeCommand(build Build, file *string) *cobra.Command {
+func newServeCommand(build Build, file *configFlag) *cobra.Command {
 	return &cobra.Command{
 		Use:   "serve",
 		Short: "Run the server (the default command)",

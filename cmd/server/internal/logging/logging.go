@@ -17,6 +17,16 @@ import (
 func New(s *settings.Settings, w io.Writer) *slog.Logger {
 	var level slog.Level
 	_ = level.UnmarshalText([]byte(s.Log.Level)) // already validated by package settings
+	return newLogger(s, w, level)
+}
+
+// NewStartup is like New, but ignores log.level. It is for the few lines that tell an operator that
+// a command isn't using the configuration they intended.
+func NewStartup(s *settings.Settings, w io.Writer) *slog.Logger {
+	return newLogger(s, w, slog.LevelInfo)
+}
+
+func newLogger(s *settings.Settings, w io.Writer, level slog.Level) *slog.Logger {
 	options := &slog.HandlerOptions{Level: level, ReplaceAttr: truncateValue}
 	var handler slog.Handler = slog.NewTextHandler(w, options)
 	if s.Log.Format == settings.LogJSON {

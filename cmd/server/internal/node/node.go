@@ -52,9 +52,6 @@ type Node struct {
 // On error, it closes whatever it had opened.
 func New(ctx context.Context, s *settings.Settings, version string, timing Timing, log *slog.Logger) (n *Node, err error) {
 	n = &Node{version: version, timing: timing, log: log, shutdownTimeout: s.ShutdownTimeout, shutdownDelay: s.ShutdownDelay}
-	for _, warning := range s.Warnings() {
-		log.Warn(warning)
-	}
 	if !s.Idempotency.Enabled {
 		log.Info("idempotency is off: the server ignores Idempotency-Key headers, so a retried mutation is applied again; set idempotency.enabled to turn it on")
 	} else if !s.AdvertisesKeys() {
