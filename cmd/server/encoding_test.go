@@ -20,7 +20,7 @@ func TestEncodingWarning(t *testing.T) {
 					t.Fatalf("migrate: exit code %d, want 0\n%s", code, stderr)
 				}
 				for command, log := range map[string]string{"migrate": stderr, "serve": start(t, args...).stderr.String()} {
-					if got := strings.Count(log, encoding); got != want {
+					if got := strings.Count(log, "encoding="+encoding); got != want {
 						t.Errorf("%s named the encoding %d times, want %d:\n%s", command, got, want, log)
 					}
 				}

@@ -55,7 +55,7 @@ func TestSQLStore(t *testing.T) {
 // migrateDatabase checks that the server won't start on an empty database, then migrates it.
 func migrateDatabase(t *testing.T, args []string) {
 	t.Helper()
-	if code, _, stderr := run(t, append(args, "--listen=127.0.0.1:0")...); code != exitFailure || !strings.Contains(stderr, "server migrate") {
+	if code, _, stderr := run(t, append(args, "--listen=127.0.0.1:0")...); code != exitFailure || !strings.Contains(stderr, "server migrate with the same --config") {
 		t.Fatalf("start without tables: exit code %d, want a failure that suggests server migrate\n%s", code, stderr)
 	}
 	for range 2 {

@@ -35,7 +35,7 @@ func TestRedactAnyPassword(t *testing.T) {
 		for _, a := range separators {
 			for _, b := range separators {
 				dsn := strings.Replace(form, "$", "77"+a+"77"+b+"77", 1)
-				if got := dsntext.Redact(dsn); strings.Contains(got, "7") {
+				if got := dsntext.Redact(dsn) + " or " + dsntext.Describe(dsn); strings.Contains(got, "7") {
 					t.Errorf("%s is shown as %s", dsn, got)
 				}
 			}

@@ -69,7 +69,7 @@ func migrateCatalog(ctx context.Context, s *settings.Settings, db *bun.DB) error
 // err unchanged.
 func addMigrateHint(err error) error {
 	if errors.Is(err, database.ErrNotMigrated) || errors.Is(err, sqlstore.ErrNotMigrated) {
-		return fmt.Errorf("%w; run server migrate to create or update the tables", err)
+		return fmt.Errorf("%w; to create or update the tables, run server migrate with the same --config, flags and environment", err)
 	}
 	return err
 }

@@ -33,7 +33,8 @@ func newMigrateCommand(file *configFlag) *cobra.Command {
 			"Run the printed SQL for PostgreSQL with psql -v ON_ERROR_STOP=1, and set search_path first:\n" +
 			"unlike migrate, the script doesn't stop if it would hide a catalog in a later schema. For\n" +
 			"seekdb, which lacks the ascii character set, replace ascii with utf8mb4.",
-		Example: "  server migrate --catalog.dsn postgres://catalog@db/catalog\n" +
+		Example: "  server migrate --config server.yaml\n" +
+			"  server migrate --catalog.dsn postgres://catalog@db/catalog\n" +
 			"  server migrate --print --catalog.dsn mysql:",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -44,6 +45,7 @@ func newMigrateCommand(file *configFlag) *cobra.Command {
 			if printOnly {
 				return backend.PrintMigrations(cmd.OutOrStdout(), s)
 			}
+			logging.NewStartup(s, cmd.ErrOrStderr()).Info("migrating", backend.DatabaseAttr(s))
 			log := logging.New(s, cmd.ErrOrStderr())
 			if err := backend.Migrate(cmd.Context(), s, log); err != nil {
 				return markFailure(err)

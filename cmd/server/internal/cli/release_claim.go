@@ -36,6 +36,7 @@ func newReleaseClaimCommand(file *configFlag) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			logging.NewStartup(s, cmd.ErrOrStderr()).Info("opening the catalog", backend.DatabaseAttr(s))
 			log := logging.New(s, cmd.ErrOrStderr())
 			claim, err := backend.ReleaseClaim(cmd.Context(), s, args[0], log)
 			if err != nil {

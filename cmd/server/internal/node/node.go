@@ -32,26 +32,25 @@ const (
 
 // Node is one server instance: the HTTP server and everything it depends on.
 type Node struct {
-	version         string
-	timing          Timing
-	log             *slog.Logger
-	http            *http.Server
-	health          *health
-	auth            *auth.Auth
-	certificate     *certificate
-	backend         *backend.Backend
-	limit           *work.Limit
-	guard           *runtime.Guard
-	records         *backend.Records
-	telemetry       *telemetry.Telemetry
-	shutdownTimeout time.Duration
-	shutdownDelay   *time.Duration
+	settings    *settings.Settings
+	version     string
+	timing      Timing
+	log         *slog.Logger
+	http        *http.Server
+	health      *health
+	auth        *auth.Auth
+	certificate *certificate
+	backend     *backend.Backend
+	limit       *work.Limit
+	guard       *runtime.Guard
+	records     *backend.Records
+	telemetry   *telemetry.Telemetry
 }
 
 // New opens the databases and files named in the settings and returns a node that is ready to run.
 // On error, it closes whatever it had opened.
 func New(ctx context.Context, s *settings.Settings, version string, timing Timing, log *slog.Logger) (n *Node, err error) {
-	n = &Node{version: version, timing: timing, log: log, shutdownTimeout: s.ShutdownTimeout, shutdownDelay: s.ShutdownDelay}
+	n = &Node{settings: s, version: version, timing: timing, log: log}
 	if !s.Idempotency.Enabled {
 		log.Info("idempotency is off: the server ignores Idempotency-Key headers, so a retried mutation is applied again; set idempotency.enabled to turn it on")
 	} else if !s.AdvertisesKeys() {

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/onceberg/onceberg/cmd/server/internal/backend"
 	"github.com/onceberg/onceberg/cmd/server/settings"
 )
 
@@ -22,15 +23,18 @@ func (n *Node) Run(ctx context.Context, listener net.Listener) error {
 	defer stopReloading()
 	served := make(chan error, 1)
 	go func() { served <- n.serve(listener) }()
-	n.log.Info("serving", slog.String("address", listener.Addr().String()), slog.String("version", n.version))
+	n.log.Info("serving", slog.String("address", listener.Addr().String()), slog.String("version", n.version),
+		backend.DatabaseAttr(n.settings), backend.WarehouseAttr(n.settings),
+		slog.String("auth", n.settings.Auth.Type), slog.String("rules_file", n.settings.Auth.RulesFile),
+		slog.Bool("idempotency", n.settings.Idempotency.Enabled))
 	var err error
 	select {
 	case err = <-served:
 	case <-ctx.Done():
 	}
 	n.health.stopping.Store(true)
-	n.log.Info("stopping", slog.Duration("timeout", n.shutdownTimeout))
-	stopCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), n.shutdownTimeout)
+	n.log.Info("stopping", slog.Duration("timeout", n.settings.ShutdownTimeout))
+	stopCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), n.settings.ShutdownTimeout)
 	defer cancel()
 	n.awaitShutdownDelay(errors.Is(context.Cause(ctx), ErrTerminated) && n.mayHaveLoadBalancer(listener))
 	err = errors.Join(err, n.Stop(stopCtx))
@@ -44,16 +48,16 @@ func (n *Node) Run(ctx context.Context, listener net.Listener) error {
 // unset.
 func (n *Node) mayHaveLoadBalancer(listener net.Listener) bool {
 	address, isTCP := listener.Addr().(*net.TCPAddr)
-	return n.shutdownDelay != nil || n.health.probed.Load() || !isTCP || !address.IP.IsLoopback()
+	return n.settings.ShutdownDelay != nil || n.health.probed.Load() || !isTCP || !address.IP.IsLoopback()
 }
 
 // awaitShutdownDelay waits for shutdown-delay, during which /readyz fails but other requests are
 // served as usual. Unless fullDelay is set, it returns as soon as the requests that predate the
 // shutdown have finished.
 func (n *Node) awaitShutdownDelay(fullDelay bool) {
-	delay := min(settings.DefaultShutdownDelay, n.shutdownTimeout/4)
-	if n.shutdownDelay != nil {
-		delay = *n.shutdownDelay
+	delay := min(settings.DefaultShutdownDelay, n.settings.ShutdownTimeout/4)
+	if n.settings.ShutdownDelay != nil {
+		delay = *n.settings.ShutdownDelay
 	}
 	end, poll := n.timing.StartShutdownDelay(delay), time.Tick(10*time.Millisecond)
 	for fullDelay || n.health.running.Load() > 0 {
