@@ -199,6 +199,7 @@ func TestOverlaysOnSharedTargets(t *testing.T) {
 			"KeyRequired: true", "Own string",
 		},
 		"a negative filter": {[]string{`{target: "$.paths[?!@.x-public]", remove: true}`}, `ID: "cart"`, `ID: "order"`},
+		"a missing pattern": {[]string{`{target: "$.paths[?search('a', @.x-none) || !@.x-public]", remove: true}`}, `ID: "cart"`, `ID: "order"`},
 		"a filter for $ref": {[]string{`{target: "$.paths[?@['$ref']]", remove: true}`}, `ID: "give"`, `ID: "cart"`},
 		"one of two aliases": {
 			[]string{"{target: $.components.schemas.Item, update: {properties: {pin: {type: string}}}}"},
