@@ -1,0 +1,113 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/conformance"
+)
+
+// readBaseline reads the --baseline file. It returns nil if the flag is unset, and an empty
+// baseline if --write-baseline is about to create the file.
+func (s *ciSettings) readBaseline() (conformance.Baseline, error) {
+	switch {
+	case s.writeBaseline && s.baseline == "":
+		return nil, errors.New("--write-baseline needs --baseline")
+	case s.baseline == "":
+		return nil, nil // no baseline
+	}
+	if info, err := os.Stat(s.baseline); s.writeBaseline && err == nil && !info.Mode().IsRegular() {
+		s.isStream = true
+		return conformance.Baseline{}, nil
+	}
+	file, err := os.Open(s.baseline)
+	if s.writeBaseline && errors.Is(err, os.ErrNotExist) {
+		return conformance.Baseline{}, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("--baseline: %w; create the file with --write-baseline", err)
+	}
+	defer file.Close()
+	baseline, err := conformance.ReadBaseline(file)
+	if err != nil {
+		return nil, fmt.Errorf("--baseline: %s: %w", s.baseline, err)
+	}
+	return baseline, nil
+}
+
+// updateBaseline writes the results to the baseline file if the run was complete, and then applies
+// the baseline to the report.
+func (s *ciSettings) updateBaseline(b conformance.Baseline, r *conformance.Report, stderr io.Writer) (err error) {
+	defer b.Apply(r)
+	if r.Interrupted || r.Unreachable != "" {
+		fmt.Fprintf(stderr, "conform: the run is incomplete, so %s was not written\n", s.baseline)
+		return nil
+	}
+	b.Update(r)
+	defer func() {
+		if err == nil {
+			fmt.Fprintf(stderr, "conform: wrote the baseline to %s%s\n", s.baseline, describeAccepted(r))
+		}
+	}()
+	if s.isStream {
+		return writeFile(s.baseline, b.Write)
+	}
+	name, _ := filepath.EvalSymlinks(s.baseline) // empty for a new file
+	name = cmp.Or(name, s.baseline)
+	// Write to a temporary file and rename it, so that an interrupt can't leave a partial baseline.
+	temporary := fmt.Sprintf("%s.%d.tmp", name, os.Getpid())
+	if writeFile(temporary, b.Write) == nil && os.Rename(temporary, name) == nil {
+		return nil
+	}
+	_ = os.Remove(temporary)
+	return writeFile(name, b.Write) // a container may have only this file mounted
+}
+
+// describeAccepted warns about the problems that a new baseline will hide from later runs.
+func describeAccepted(r *conformance.Report) (text string) {
+	var losses, blocked []string
+	for _, result := range r.Results {
+		if name := result.Operation + "/" + result.Case; result.Harm == conformance.LostData {
+			losses = append(losses, name)
+		} else if slices.Contains(result.Symptoms, "repeated") {
+			blocked = append(blocked, name)
+		}
+	}
+	if losses != nil {
+		text += ". It accepts these failing cases, which lose data: " + strings.Join(losses, ", ")
+	}
+	if blocked != nil {
+		text += ". It omits these cases, which other findings block: " + strings.Join(blocked, ", ")
+	}
+	return text
+}
+
+// warnAboutLegacyRaces lists the failed race cases that are accepted by a baseline line from
+// release 0.6 or earlier. Such lines don't record failure modes, so they can also hide new bugs.
+func warnAboutLegacyRaces(b conformance.Baseline, r *conformance.Report, stderr io.Writer) {
+	isFailureMode := func(symptom string) bool { return strings.HasPrefix(symptom, "failure:") }
+	hasOldLine := map[string]bool{}
+	for key, status := range b {
+		words := strings.Fields(key)
+		if status == conformance.Fail && len(words) > 1 && !slices.ContainsFunc(words, isFailureMode) {
+			hasOldLine[words[0]] = true
+		}
+	}
+	var names []string
+	for _, result := range r.Results {
+		name := result.Operation + "/" + result.Case
+		if result.Known && hasOldLine[name] && slices.ContainsFunc(result.Symptoms, isFailureMode) {
+			names = append(names, name)
+		}
+	}
+	if names != nil {
+		fmt.Fprintf(stderr, "conform: the baseline is from an earlier release, and can hide new bugs in %s. "+
+			"Review those findings, then run with --write-baseline\n", strings.Join(names, ", "))
+	}
+}
