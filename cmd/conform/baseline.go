@@ -1,12 +1,10 @@
 package main
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -58,15 +56,7 @@ func (s *ciSettings) updateBaseline(b conformance.Baseline, r *conformance.Repor
 	if s.isStream {
 		return writeFile(s.baseline, b.Write)
 	}
-	name, _ := filepath.EvalSymlinks(s.baseline) // empty for a new file
-	name = cmp.Or(name, s.baseline)
-	// Write to a temporary file and rename it, so that an interrupt can't leave a partial baseline.
-	temporary := fmt.Sprintf("%s.%d.tmp", name, os.Getpid())
-	if writeFile(temporary, b.Write) == nil && os.Rename(temporary, name) == nil {
-		return nil
-	}
-	_ = os.Remove(temporary)
-	return writeFile(name, b.Write) // a container may have only this file mounted
+	return replaceFile(s.baseline, b.Write)
 }
 
 // describeAccepted warns about the problems that a new baseline will hide from later runs.

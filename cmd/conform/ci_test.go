@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -169,5 +170,51 @@ func TestDescribeAccepted(t *testing.T) {
 	}})
 	if !strings.Contains(got, "lose data: updateTable/sample-tag.") || !strings.HasSuffix(got, "block: updateTable/values-tag") {
 		t.Error(got)
+	}
+}
+
+func expectFile(t *testing.T, name, want string) {
+	t.Helper()
+	if got, err := os.ReadFile(name); err != nil || string(got) != want {
+		t.Errorf("%s contains %q (error: %v), want %q", name, got, err, want)
+	}
+}
+
+func TestReportsKeepTheBaseline(t *testing.T) {
+	t.Parallel()
+	const known = "pass server/lifetime\n"
+	baseline := writeTemp(t, known)
+	dir := filepath.Dir(baseline)
+	if err := os.Link(baseline, dir+"/link"); err != nil {
+		t.Fatal(err)
+	}
+	args := []string{"--only", "server/lifetime", "--baseline", baseline, startServer(t, configWithKeys)}
+	for _, flag := range []string{"--json", "--junit", "--html", "--markdown"} {
+		for _, name := range []string{baseline, dir + "/link", dir + "/new/../link"} {
+			expectRun(t, 2, flag+" and --baseline name the same file", append(args, flag, name)...)
+		}
+	}
+	expectRun(t, 0, "", append(args, "--json", os.DevNull, "--markdown", os.DevNull)...)
+	expectFile(t, baseline, known)
+}
+
+func TestFailedWriteKeepsTheFile(t *testing.T) {
+	t.Parallel()
+	// The longer name leaves no room for a temporary file's suffix, so it is written in place.
+	for _, base := range []string{"known", strings.Repeat("k", 255)} {
+		name := filepath.Join(t.TempDir(), base)
+		for _, step := range []struct {
+			text, want string
+			err        error
+		}{{"old", "old", nil}, {"partial", "old", io.ErrShortWrite}, {"longer", "longer", nil}, {"new", "new", nil}} {
+			err := replaceFile(name, func(w io.Writer) error {
+				fmt.Fprint(w, step.text)
+				return step.err
+			})
+			if !errors.Is(err, step.err) {
+				t.Errorf("writing %q: got %v, want %v", step.text, err, step.err)
+			}
+			expectFile(t, name, step.want)
+		}
 	}
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -11,33 +12,56 @@ import (
 	"github.com/onceberg/onceberg/conformance"
 )
 
-// validateFiles checks that no two reports are written to the same file.
-func (s *settings) validateFiles() error {
-	flags := map[string]string{}
-	for _, f := range []struct{ flag, file string }{{"--json", s.json}, {"--junit", s.junit}, {"--html", s.html}} {
-		name := filepath.Clean(f.file)
-		if f.file != "" && flags[name] != "" {
-			return fmt.Errorf("%s and %s write to the same file %s", flags[name], f.flag, f.file)
+// prepareFiles creates the missing directories of the output files, and checks that no report
+// overwrites another one or the baseline. Call it before the run, so that a bad path doesn't waste
+// one.
+func (s *settings) prepareFiles() error {
+	files := []struct {
+		flag, name string
+		isDocument bool // can't be parsed if another document follows it in a stream
+	}{
+		{"--json", s.json, true},
+		{"--junit", s.junit, true},
+		{"--html", s.html, true},
+		{"--markdown", s.ci.markdown, false},
+		{"--baseline", s.ci.baseline, false},
+	}
+	for i, f := range files {
+		if f.name == "" {
+			continue
 		}
-		flags[name] = f.flag
+		if err := os.MkdirAll(directoryOf(f.name), 0o777); err != nil {
+			return fmt.Errorf("%s: %w", f.flag, err)
+		}
+		for _, other := range files[:i] {
+			sharesStream := f.isDocument && f.name == other.name
+			isOtherFile := other.name != "" && (other.name != "-" || !other.isDocument)
+			if sharesStream || isOtherFile && overwrites(f.name, other.name) {
+				return fmt.Errorf("%s and %s name the same file %s", other.flag, f.flag, f.name)
+			}
+		}
 	}
 	return nil
 }
 
-// createDirectories creates the missing directories of the output files. Call it before the run, so
-// that a bad path doesn't waste one.
-func (s *settings) createDirectories() error {
-	files := map[string]string{"--json": s.json, "--junit": s.junit, "--html": s.html, "--markdown": s.ci.markdown}
-	if s.ci.writeBaseline {
-		files["--baseline"] = s.ci.baseline
+// directoryOf is like filepath.Dir, but keeps "..", whose meaning depends on symbolic links.
+func directoryOf(name string) string {
+	directory, _ := filepath.Split(name)
+	return cmp.Or(directory, ".")
+}
+
+// overwrites reports whether a and b name the same regular file, which need not exist yet.
+func overwrites(a, b string) bool {
+	if info, err := os.Stat(a); err == nil {
+		return info.Mode().IsRegular() && isSameFile(a, b)
 	}
-	for flag, file := range files {
-		directory, _ := filepath.Split(file)
-		if err := os.MkdirAll(cmp.Or(directory, "."), 0o777); err != nil {
-			return fmt.Errorf("%s: %w", flag, err)
-		}
-	}
-	return nil
+	return filepath.Base(a) == filepath.Base(b) && isSameFile(directoryOf(a), directoryOf(b))
+}
+
+func isSameFile(a, b string) bool {
+	first, _ := os.Stat(a) // SameFile is false for a missing file
+	second, _ := os.Stat(b)
+	return os.SameFile(first, second)
 }
 
 // report is a conformance.Report or a conformance.EngineReport.
@@ -100,4 +124,48 @@ func writeFile(name string, write func(io.Writer) error) error {
 		return err
 	}
 	return errors.Join(write(file), file.Close())
+}
+
+// replaceFile is like writeFile, but goes through a temporary file, so that an interrupt or a full
+// disk leaves the old content intact.
+func replaceFile(name string, write func(io.Writer) error) error {
+	if target, err := filepath.EvalSymlinks(name); err == nil {
+		name = target
+	}
+	if temporary, err := os.Create(fmt.Sprintf("%s.%d.tmp", name, os.Getpid())); err == nil {
+		defer os.Remove(temporary.Name())
+		if err := errors.Join(write(temporary), temporary.Close()); err != nil {
+			return err
+		}
+		if os.Rename(temporary.Name(), name) == nil {
+			return nil
+		}
+	}
+	return rewriteFile(name, write) // a container may have only this file mounted
+}
+
+// rewriteFile replaces a file's content in place. It grows the file first, so that a full disk
+// stops it before anything is overwritten.
+func rewriteFile(name string, write func(io.Writer) error) (err error) {
+	var content bytes.Buffer
+	if err := write(&content); err != nil {
+		return err
+	}
+	file, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE, 0o666)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, file.Close()) }()
+	oldSize, err := file.Seek(0, io.SeekEnd)
+	if err != nil {
+		return err
+	}
+	newSize := int64(content.Len())
+	if _, err := file.Write(content.Bytes()[min(oldSize, newSize):]); err != nil {
+		return errors.Join(err, file.Truncate(oldSize))
+	}
+	if _, err := file.WriteAt(content.Bytes(), 0); err != nil {
+		return err
+	}
+	return file.Truncate(newSize)
 }
