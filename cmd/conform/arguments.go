@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -17,7 +18,8 @@ func setFlagsFromEnvironment(f *pflag.FlagSet) error {
 	f.VisitAll(func(flag *pflag.Flag) {
 		name := "CONFORM_" + strings.ToUpper(strings.ReplaceAll(flag.Name, "-", "_"))
 		value := os.Getenv(name)
-		if flag.Changed || value == "" {
+		// CI scripts use CONFORM_VERSION to choose the release to install.
+		if flag.Changed || value == "" || flag.Name == "version" {
 			return
 		}
 		values := []string{value}
@@ -33,6 +35,8 @@ func setFlagsFromEnvironment(f *pflag.FlagSet) error {
 	return cmp.Or(problems...)
 }
 
+var flagOrURL = regexp.MustCompile(`(?i)^(--|https?://)`)
+
 // withDefaultJSONFile rewrites a bare --json to --json=-, which selects standard output.
 func withDefaultJSONFile(args []string) []string {
 	args = slices.Clone(args)
@@ -40,7 +44,7 @@ func withDefaultJSONFile(args []string) []string {
 		if arg == "--" {
 			break // the rest is conform engine's write command
 		}
-		if arg == "--json" && (i+1 == len(args) || strings.HasPrefix(args[i+1], "--")) {
+		if arg == "--json" && (i+1 == len(args) || flagOrURL.MatchString(args[i+1])) {
 			args[i] = "--json=-"
 		}
 	}

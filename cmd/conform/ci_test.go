@@ -94,7 +94,7 @@ func TestEnvironment(t *testing.T) {
 	dir := t.TempDir()
 	for name, value := range map[string]string{
 		"URL": server.URL, "TOKEN": "secret", "HEADER": "X-A: 1\nX-B: 2", "ONLY": "server/lifetime*", "WAIT_READY": "30s",
-		"MARKDOWN": filepath.Join(dir, "summary.md"), "ANNOTATIONS": "true",
+		"MARKDOWN": filepath.Join(dir, "summary.md"), "ANNOTATIONS": "true", "VERSION": "v1.2.3",
 	} {
 		t.Setenv("CONFORM_"+name, value)
 	}
@@ -217,4 +217,16 @@ func TestFailedWriteKeepsTheFile(t *testing.T) {
 			expectFile(t, name, step.want)
 		}
 	}
+}
+
+func TestJSONArgument(t *testing.T) {
+	report := writeTemp(t, "report")
+	t.Setenv("CONFORM_JSON", report)
+	_, list, _ := conform(t, "--list")
+	expectFile(t, report, "report")
+	for _, file := range []string{report, filepath.Join(t.TempDir(), "new", "list.json")} {
+		expectRun(t, 0, list, "--list", "--json", file)
+		expectFile(t, file, list)
+	}
+	expectRun(t, 0, `"results"`, "--only", "server/lifetime", "--json", startServer(t, configWithKeys))
 }

@@ -81,6 +81,8 @@ func TestCertificates(t *testing.T) {
 	expectRun(t, 2, "--client-key", append(args, "--client-cert", file)...)
 	expectRun(t, 0, "", append(args, "--client-cert", file, "--client-key", writeTemp(t, key))...)
 	expectRun(t, 0, "", append(args, "--client-cert", writeTemp(t, certificate+key))...)
+	expectRun(t, 2, "exit status 7", "engine", "--catalog", server.URL, "--ca-cert", file, "--client-cert", writeTemp(t, certificate+key),
+		"--check", "true", "--", "sh", "-c", "exit 7")
 }
 
 func TestHTTPSOnPlainServer(t *testing.T) {
