@@ -155,7 +155,8 @@ type Target struct {
 	// OAuth holds the credentials used to request a token when Token is empty or expired.
 	// SecondOAuth does the same for SecondToken. Optional.
 	OAuth, SecondOAuth *OAuth
-	// Header is sent with each request. Optional.
+	// Header is sent with each request. A Host entry applies only to the catalog, not to a token
+	// endpoint on another server, and doesn't change the name that TLS verifies. Optional.
 	Header http.Header
 	// SigV4 signs each request. Optional.
 	SigV4 *SigV4

@@ -132,3 +132,21 @@ func TestSigV4Flags(t *testing.T) {
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "example-secret")
 	expectRun(t, 2, "*** eu-west-1/glue; check --sigv4", "--sigv4", "glue", server.URL)
 }
+
+func TestHostHeader(t *testing.T) {
+	t.Parallel()
+	start := func(isCatalog bool) string {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if (r.Host == "lake.test") != isCatalog {
+				t.Errorf("%s has the host %s", r.URL, r.Host)
+			}
+			fmt.Fprint(w, `{"access_token":"t","idempotency-key-lifetime":"PT1H"}`)
+		}))
+		t.Cleanup(server.Close)
+		return server.URL
+	}
+	catalog := start(true)
+	for _, endpoint := range []string{"", catalog + "/tokens", start(false)} {
+		expectRun(t, 0, "", "--header", "host: lake.test", "--credential", "s", "--oauth2-server-uri", endpoint, "--only", "server/lifetime", catalog)
+	}
+}

@@ -27,6 +27,7 @@ func addsSnapshot(r *http.Request, body []byte) bool {
 type recorder struct {
 	*faultproxy.Proxy
 	configURL string // base URL for /v1/config
+	host      string // overrides the host name in the catalog's URL; optional
 	recorded  func() // called after each addition to commits
 
 	mu      sync.Mutex
@@ -36,13 +37,13 @@ type recorder struct {
 }
 
 func startRecorder(s *rest.Client, skip int, recorded func()) (r *recorder, err error) {
-	r = &recorder{configURL: s.URL, skip: skip, recorded: recorded}
+	r = &recorder{configURL: s.URL, host: s.Target.Host(), skip: skip, recorded: recorded}
 	r.Proxy, err = faultproxy.Start(faultproxy.Upstream{URL: s.CatalogURL, Transport: s.WithNewConnections().Transport}, r.forward)
 	return r, err
 }
 
 func (r *recorder) forward(w http.ResponseWriter, q *http.Request, catalog faultproxy.Upstream) {
-	q.Host = "" // the catalog expects its own host name
+	q.Host = r.host // the catalog expects its own host name
 	isConfig := path.Clean(q.URL.Path) == "/v1/config"
 	if isConfig {
 		q.Header.Del("Accept-Encoding") // the transport then decompresses the response

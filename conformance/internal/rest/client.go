@@ -6,6 +6,7 @@ package rest
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -37,6 +38,16 @@ type Target struct {
 	SigV4                                   *SigV4
 	TLS                                     *tls.Config
 	BaseLocation                            string
+}
+
+// Host returns the Host in t.Header, or "". net/http sends it only if it is in Request.Host.
+func (t Target) Host() string {
+	for name, values := range t.Header {
+		if strings.EqualFold(name, "Host") && len(values) > 0 {
+			return values[0]
+		}
+	}
+	return ""
 }
 
 // Limits holds a Client's timeouts and its maximum number of idle connections.
@@ -272,6 +283,7 @@ func (s *Client) newHTTPRequest(ctx context.Context, r Request, o SendOptions, t
 	for name, values := range s.Target.Header {
 		httpRequest.Header[http.CanonicalHeaderKey(name)] = values
 	}
+	httpRequest.Host = cmp.Or(s.Target.Host(), httpRequest.Host)
 	maps.Copy(httpRequest.Header, r.Header)
 	httpRequest.Header.Set("Accept", "application/json")
 	if r.Body != nil {

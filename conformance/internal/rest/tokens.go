@@ -172,6 +172,10 @@ func (s *Client) sendTokenRequest(ctx context.Context, o *OAuth) Response {
 	for name, values := range s.Target.Header {
 		r.Header[http.CanonicalHeaderKey(name)] = values
 	}
+	// A separate identity provider expects its own host name.
+	if catalog, err := url.Parse(s.URL); err == nil && strings.EqualFold(catalog.Host, r.URL.Host) {
+		r.Host = cmp.Or(s.Target.Host(), r.Host)
+	}
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	if o.Basic {
 		r.Header.Set("Authorization", "Basic "+o.basicCredentials())
