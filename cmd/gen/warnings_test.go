@@ -345,3 +345,28 @@ func TestHeavySpecTooOldForCatalogServer(t *testing.T) {
 	older := strings.ReplaceAll(string(spec.Document()), "Predicate", "Condition")
 	expectWarning(t, gen(older, args...), "cmd/server will not compile, because - generates no Predicate;", "such a spec")
 }
+
+func TestIgnoredSettingsWarnings(t *testing.T) {
+	t.Parallel()
+	jobs := strings.Replace(jobsSpec("{properties: {voucher: {type: string}, iban: {type: string}}}"), "parameters: [",
+		"parameters: [{name: host, in: header, schema: {type: string}}, {name: Region, in: header, schema: {type: string}}, ", 1)
+	config := filepath.Join(t.TempDir(), "onceberg.yaml")
+	writeFile(t, config, "models: 2\nvalidate: true\nsecret-fields: [voucher]\n")
+	for flag, want := range map[string]string{
+		"--secret-fields=iban":         "voucher may be stored",
+		"--secret-fields=":             "voucher may be stored",
+		"--secret-fields=iban,voucher": "",
+		"--router=none":                "validate has no effect with --router",
+		"--compared-headers=HOST":      "TenantHeaders",
+		"--ignored-headers=Host":       "",
+	} {
+		r := reportOn(jobs, "--config", config, flag)
+		expectWarning(t, r, want, "")
+		if strings.Contains(r.stdout, "Host") || !strings.Contains(r.stdout, "Region") {
+			t.Errorf("%s: want only Region to be compared:\n%s", flag, r.stdout)
+		}
+	}
+	if r := reportOn(jobs, "--header=host"); !strings.Contains(r.stderr, "cannot carry a key") {
+		t.Errorf("want a warning about --header, got %q", r.stderr)
+	}
+}
