@@ -139,6 +139,16 @@ func testRandomTransactions(t *testing.T) {
 		}
 		counts[fmt.Sprintf("%s: rejected %t", shape, isRejected)]++
 	}
+	for _, shape := range []string{
+		"applied: rejected false",
+		"conflict of a snapshot: rejected true",
+		"conflict with no later snapshot: rejected true",
+		"conflict of a change without a snapshot: rejected false",
+	} {
+		if counts[shape] == 0 {
+			t.Errorf("none of the %d histories covers %q", *histories, shape)
+		}
+	}
 	for _, shape := range slices.Sorted(maps.Keys(counts)) {
 		t.Log(shape, counts[shape])
 	}

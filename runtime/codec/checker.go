@@ -56,6 +56,8 @@ type linkedShape struct {
 	anyOf  []*linkedShape
 	tag    string
 	tagged map[string][]*linkedShape
+	// allTagged lists the variants in tagged, sorted by tag.
+	allTagged []*linkedShape
 	// tagTypes are the JSON types that the variants declare for the tag.
 	tagTypes JSONType
 }
@@ -79,12 +81,12 @@ func (s *linkedShape) orAny() *linkedShape {
 // notNull returns the shape of the non-null values.
 func (s *linkedShape) notNull() *linkedShape { return cmp.Or(s.orAny().nullOr, s.orAny()) }
 
-// allVariants returns the variants of a union with or without a discriminator.
+// allVariants returns the variants of a union with or without a discriminator, in a fixed order.
 func (s *linkedShape) allVariants() []*linkedShape {
 	if s.anyOf != nil {
 		return s.anyOf
 	}
-	return slices.Concat(slices.Collect(maps.Values(s.tagged))...)
+	return s.allTagged
 }
 
 func (s *linkedShape) allowsNull() bool { return s.nullOr != nil || s.types.allows(JSONNull) }
@@ -151,6 +153,9 @@ func (s Shape) link(linked map[string]*linkedShape) linkedShape {
 	for value, name := range s.Variants {
 		l.tag = s.Discriminator
 		l.tagged[value] = list(name)
+	}
+	for _, value := range slices.Sorted(maps.Keys(l.tagged)) {
+		l.allTagged = append(l.allTagged, l.tagged[value]...)
 	}
 	for _, limit := range s.Limits {
 		l.limits = append(l.limits, limit.compile())

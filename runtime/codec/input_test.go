@@ -205,6 +205,7 @@ func TestBlankFormFields(t *testing.T) {
 		"integer?": {Types: JSONInteger | JSONNull},
 		"string?":  {Types: JSONString | JSONNull},
 		"union":    {Types: JSONObject, Discriminator: "kind", Variants: map[string]string{"a": "form", "b": "named"}},
+		"reversed": {Types: JSONObject, Discriminator: "kind", Variants: map[string]string{"a": "named", "b": "form"}},
 		"either":   {AnyOf: []string{"form", "named"}},
 		"named":    {Types: JSONObject, Members: map[string]string{"size": "string?"}},
 	})
@@ -215,6 +216,7 @@ func TestBlankFormFields(t *testing.T) {
 		{"form", "count=", ""},
 		{"form", "size=x", ""},
 		{"union", "kind=a&size=", `{"kind":"a","size":null}`},
+		{"reversed", "kind=b&size=", `{"kind":"b","size":null}`},
 		{"either", "size=", `{"size":""}`},
 		{"union", "kind=b&size=", `{"kind":"b","size":""}`},
 	} {
