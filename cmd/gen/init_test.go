@@ -32,6 +32,7 @@ func TestInitErrors(t *testing.T) {
 		"other router":        {"onceberg.yaml", "spec: s.yaml\n", []string{"--router", "http"}, "router is echo"},
 		"out is outside":      {"onceberg.yaml", "spec: s.yaml\nout: ../api\n", nil, "outside the module"},
 		"generator fails":     {"onceberg.yaml", "spec: s.yaml\nonly: [missing]\n", nil, "no operation missing"},
+		"missing operations":  {"onceberg.yaml", "spec: s.yaml\nonly: [createView, loadTable]\n", nil, "loadNamespaceMetadata, loadView"},
 		"not a spec":          {"", "", []string{"--spec", "../../go.mod"}, "go.mod:1:1: not an OpenAPI spec"},
 		"unknown router":      {"", "", []string{"--router", "gin"}, `"gin" is not one of`},
 		"flag of generate":    {"", "", []string{"--out", "api"}, "no flag --out"},

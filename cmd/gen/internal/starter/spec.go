@@ -5,8 +5,10 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/onceberg/onceberg/generator"
@@ -137,4 +139,31 @@ func readSpec(file string) ([]byte, error) {
 
 func declaresKeys(text []byte) bool {
 	return bytes.Contains(bytes.ToLower(text), []byte("idempotency-key"))
+}
+
+// operationInput matches the starter server's use of an operation's input type.
+var operationInput = regexp.MustCompile(`\bcatalog\.(\w+)Input\b`)
+
+// checkOperations returns an error if the starter server implements operations that were not
+// generated. It reads the generated code, because overlays and settings can add or remove some.
+func (p *Project) checkOperations() error {
+	generated, err := os.ReadFile(filepath.Join(p.generatedDir, "server.gen.go"))
+	if err != nil {
+		return err
+	}
+	var missing []string
+	for file, text := range p.files {
+		for _, match := range operationInput.FindAllStringSubmatch(string(text), -1) {
+			name := match[1]
+			if filepath.Ext(file) == ".go" && !bytes.Contains(generated, []byte("type "+name+"Input ")) {
+				missing = append(missing, strings.ToLower(name[:1])+name[1:])
+			}
+		}
+	}
+	if len(missing) == 0 {
+		return nil
+	}
+	slices.Sort(missing)
+	return fmt.Errorf("the starter server needs operations that the spec lacks or the settings omit: %s; "+
+		`to write your own server, run init with --generate, and then "gen stubs"`, strings.Join(slices.Compact(missing), ", "))
 }

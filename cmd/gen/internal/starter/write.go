@@ -78,7 +78,10 @@ func (p *Project) generate(j *journal, generate func() error) error {
 	if err := j.trackGenerated(p.generatedDir); err != nil {
 		return err
 	}
-	return generate()
+	if err := generate(); err != nil || !p.writesServer {
+		return err
+	}
+	return p.checkOperations()
 }
 
 // renderInstructions prepends the instructions for an existing server to p.NextSteps.
