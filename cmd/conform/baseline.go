@@ -47,6 +47,10 @@ func (s *ciSettings) updateBaseline(b conformance.Baseline, r *conformance.Repor
 		fmt.Fprintf(stderr, "conform: the run is incomplete, so %s was not written\n", s.baseline)
 		return nil
 	}
+	if len(b) > 0 && testedNothing(r) {
+		fmt.Fprintf(stderr, "conform: no operation was tested, so %s was not replaced\n", s.baseline)
+		return nil
+	}
 	b.Update(r)
 	defer func() {
 		if err == nil {
@@ -57,6 +61,31 @@ func (s *ciSettings) updateBaseline(b conformance.Baseline, r *conformance.Repor
 		return writeFile(s.baseline, b.Write)
 	}
 	return replaceFile(s.baseline, b.Write)
+}
+
+// testedNothing reports whether the run says nothing about the server's operations, for example
+// because the token has no permissions or the server has keys turned off.
+func testedNothing(r *conformance.Report) bool {
+	// These cases can pass on such a server, so they count only if no others were selected.
+	results := slices.DeleteFunc(slices.Clone(r.Results), func(result conformance.Result) bool {
+		if r.Suite == "" {
+			return result.Operation == conformance.ServerWide
+		}
+		return result.Operation == "getConfig" || result.Case == "schema"
+	})
+	if len(results) == 0 {
+		results = r.Results
+	}
+	decided, withoutNamespace := 0, 0
+	for _, result := range results {
+		if result.Status == conformance.Pass || result.Status == conformance.Fail {
+			decided++
+		} else if result.Prerequisite == "createNamespace" {
+			withoutNamespace++
+		}
+	}
+	// The few cases that only expect an error pass even if the run can't create anything.
+	return decided <= withoutNamespace
 }
 
 // describeAccepted warns about the problems that a new baseline will hide from later runs.

@@ -10,6 +10,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -229,4 +230,34 @@ func TestJSONArgument(t *testing.T) {
 		expectFile(t, file, list)
 	}
 	expectRun(t, 0, `"results"`, "--only", "server/lifetime", "--json", startServer(t, configWithKeys))
+}
+
+func TestRunThatTestsNothing(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		if strings.HasSuffix(r.URL.Path, "/v1/config") {
+			fmt.Fprint(w, configWithKeys)
+			return
+		}
+		w.WriteHeader(http.StatusForbidden)
+		fmt.Fprint(w, `{"error":{"message":"no","type":"ForbiddenException","code":403}}`)
+	}))
+	defer server.Close()
+	for _, suite := range [][]string{
+		{},
+		{"--only", "createTable"},
+		{"catalog", "--only", "getConfig", "--only", "createNamespace/no-name", "--only", "dropTable"},
+		{"cluster", "--duration", "1ms", server.URL + "/second"},
+	} {
+		const known = "pass createTable/replay\n"
+		old := writeTemp(t, known)
+		args := slices.Concat(suite, []string{server.URL, "--pause", "1ms", "--baseline"})
+		if exitCode, _, stderr := conform(t, append(args, old, "--write-baseline")...); exitCode == 0 || !strings.Contains(stderr, "not replaced") {
+			t.Errorf("%q: exit code %d: %s", suite, exitCode, stderr)
+		}
+		expectFile(t, old, known)
+		expectRun(t, 0, "warning: the run passes", append(args, old+".new", "--write-baseline")...)
+		expectRun(t, 0, "warning: the run passes", append(args, old+".new")...)
+	}
 }
