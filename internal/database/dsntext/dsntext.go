@@ -4,7 +4,7 @@ package dsntext
 
 import (
 	"regexp"
-"slices"
+	"slices"
 	"strings"
 )
 
@@ -49,17 +49,17 @@ func Redact(dsn string) string {
 }
 
 var (
-keywordPair = regexp.MustCompile(`(?s)[\w.]+\s*=\s*(?:'(?:[^'\\]|\\.)*'?|(?:[^\s\\]|\\.)*)`)
-addressPair = regexp.MustCompile(`^(?:host|hostaddr|port|dbname|database|service)\s*=\s*'?[\pL\w./:,-]+'?$`)
+	keywordPair = regexp.MustCompile(`(?s)[\w.]+\s*=\s*(?:'(?:[^'\\]|\\.)*'?|(?:[^\s\\]|\\.)*)`)
+	addressPair = regexp.MustCompile(`^(?:host|hostaddr|port|dbname|database|service)\s*=\s*'?[\pL\w./:,-]+'?$`)
 )
 
 // Describe is like Redact, but also reveals the address and database name of a DSN in keyword form.
 func Describe(dsn string) string {
-if !IsKeywordForm(dsn) {
-return Redact(dsn)
-}
-pairs := slices.DeleteFunc(keywordPair.FindAllString(dsn, -1), func(pair string) bool { return !addressPair.MatchString(pair) })
-return "postgres:" + strings.Join(pairs, " ")
+	if !IsKeywordForm(dsn) {
+		return Redact(dsn)
+	}
+	pairs := slices.DeleteFunc(keywordPair.FindAllString(dsn, -1), func(pair string) bool { return !addressPair.MatchString(pair) })
+	return "postgres:" + strings.Join(pairs, " ")
 }
 
 // IsAmbiguous reports whether a driver could mistake part of the password for a host or database
