@@ -24,7 +24,52 @@
 //   - FromX sets the union and its discriminator. If several discriminator values map to X, it uses
 //     the first unless you set the field yourself. It fails if a required union in X is unset.
 //
-// See docs/generator/specs.md for inline variants, a union's own fields and ambiguous scalars.
+// # Inherited discriminators
+//
+// A union that repeats a parent's discriminator inherits its mapping if an enum or const rules out
+// the schema names. Otherwise it expects those names, and gen warns. If a union inherits from a
+// parent that it also lists, the parent's AsX and FromX accept the subtypes' values too. In Funcs,
+// a subtype without a function then goes to its nearest parent that has one, before Other. One
+// subtype's value may still select the parent, unless you repeat the mapping in the union.
+//
+// # Inline variants
+//
+// A discriminator next to an inline variant guides the choice of variant, but its mapping never
+// makes a request invalid, and the union has no Discriminator method:
+//
+//   - Visit chooses the mapped variant if the value is valid for it, and otherwise the best match.
+//     For this choice only, a required property that is deprecated may be missing or an empty
+//     string.
+//   - AsX decodes anything that fits if X doesn't declare the discriminator, so use Visit to tell
+//     the variants apart.
+//   - FromX writes the first value mapped to X if the discriminator is unset or selects another
+//     variant.
+//   - A mapping entry is ignored if its variant forbids that discriminator value.
+//
+// # A union's own fields
+//
+// Properties next to the variants become fields of the union:
+//
+//   - AsX, Visit and Discriminator see your changes to these fields, while unchanged fields keep
+//     their original JSON. AsX and Visit decode the fields again on each call, so keep the result
+//     if they are large.
+//   - MarshalJSON encodes every field from its Go value, and keeps the unknown nested properties of
+//     unchanged fields.
+//   - While the current variant stays valid, a changed field doesn't make Visit switch to a variant
+//     that would lose its properties, unless the discriminator names that variant.
+//   - FromX keeps the fields that X doesn't declare, but clears another variant's optional field if
+//     X forbids it, as with "additionalProperties: false". If X is itself a union, its current
+//     variant decides, and a field that would make the value match a second variant of its oneOf is
+//     cleared too.
+//   - Deleting from the union's AdditionalProperties has no effect.
+//   - The union decodes only objects. If a variant is a scalar or an array, gen warns; list the
+//     union under "raw" to accept those values.
+//
+// # Scalar variants
+//
+// A scalar may fit several variants. If you set neither the best variant's function nor Other,
+// Visit uses the first valid scalar variant that has a function and holds the value exactly. For
+// example, Iceberg's DoubleTypeValue accepts 7 and 0.1, but not 9007199254740993.
 //
 // # Names in bodies
 //
