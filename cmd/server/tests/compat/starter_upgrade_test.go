@@ -59,7 +59,7 @@ func TestStarterUpgrade(t *testing.T) {
 			p.Machine = strings.NewReplacer("../onceberg", testkit.ShellQuote(current.source), "53398fde", p.release.commit)
 			starter.upgrade(p)
 			p.checkDataAndPermissions()
-			p.Follow(manual.Between(t, manual.Read(t, current.source, "docs/upgrade.md"), "### Verify access control", "\n## "))
+			p.Follow(p.upgradeSteps("### Verify access control", "\n## "))
 			p.checkPromisedFeatures()
 		})
 	}
@@ -182,7 +182,7 @@ func (p *starterProject) move() {
 	if strings.Contains(changes, "+\treadTokens()") {
 		p.Edit("main.go", " \tflag.Parse()\n+\treadTokens()\n")
 	}
-	p.Follow(p.upgradeSteps(ownChanges, "\n## "))
+	p.Follow(p.upgradeSteps(ownChanges, "\n### "))
 }
 
 // checkPromisedFeatures checks the features that the page's table promises after the upgrade.
