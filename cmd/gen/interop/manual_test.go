@@ -64,8 +64,40 @@ func (r *reader) followTasks(tutorial string, tasks []string) {
 	r.Follow(tutorial)
 	for _, page := range tasks {
 		r.t.Log(filepath.Base(page))
-		r.Follow(readFile(r.t, page))
+		if filepath.Base(page) == specUpdatePage {
+			r.followSpecUpdate(readFile(r.t, page))
+		} else {
+			r.Follow(readFile(r.t, page))
+		}
 	}
+}
+
+// followSpecUpdate does the page's exercise, whose edits are described in prose, and then removes
+// the new operation, as the page advises. Package starter sends the exercise's request.
+func (r *reader) followSpecUpdate(page string) {
+	blocks := manual.CodeBlock.FindAllStringSubmatch(page, -1)
+	if len(blocks) != 5 {
+		r.t.Fatalf("%s has %d code blocks, want 5", specUpdatePage, len(blocks))
+	}
+	operation, commands := blocks[0][2], blocks[1][2]
+	output, function := blocks[2][2], blocks[3][2]
+	const specFile = "rest-catalog-open-api.yaml"
+	spec := manual.Read(r.t, r.Folder, specFile)
+
+	r.Save("new.yaml", strings.Replace(spec, "\npaths:\n", "\npaths:\n"+operation, 1))
+	r.Run(commands)
+	r.CheckOutput(output)
+
+	const rule = "compact: {effect: unknown}"
+	r.CheckOutput(`gen: warning: ... add "` + rule + `" under rules in onceberg.yaml`)
+	r.Edit("onceberg.yaml", " rules:\n+  "+rule+"\n")
+	r.Edit("server.go", " \treturn catalog.API{\n+"+function)
+	r.Run("go generate ./...\ngo test .")
+
+	r.Edit("onceberg.yaml", "-  "+rule+"\n")
+	r.Edit("server.go", "-"+function)
+	r.Save(specFile, spec)
+	r.Run("go generate ./...")
 }
 
 // TestStarterManualKeepsOapiCodegen follows the only task that starts in its own directory.
@@ -75,6 +107,7 @@ func TestStarterManualKeepsOapiCodegen(t *testing.T) {
 
 const (
 	oapiCodegenPage = "keep-oapi-codegen.md"
+	specUpdatePage  = "update-the-spec.md"
 	// pageDatabase is the PostgreSQL address in the pages. The test substitutes a free port.
 	pageDatabase = "127.0.0.1:5432"
 )
