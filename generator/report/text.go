@@ -15,8 +15,8 @@ const reportWidth = 120
 const legend = `
 The "two-phase" and "transactional" lines say what a retry gets in that mode after a 5xx, a timeout or a crash. The
 starter server is transactional. "stored" lists the statuses that are replayed, and "released" those after which a
-retry runs again. "permissions" names the read used to authorize the caller; if Config.Authorize is set, it decides
-instead. If the read rejects the caller, the retry gets a 401, a 403 or "state unknown"; if the read fails, a 503.
+retry runs again. "permissions" names the read used to authorize the caller. If it rejects the caller, the retry gets a
+401, a 403 or "state unknown"; if it fails, a 503. To decide yourself, set both Config.Authorize and a principal.
 `
 
 // WriteText writes the report for a terminal, with a paragraph for each keyed operation and a line
