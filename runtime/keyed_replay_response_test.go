@@ -40,8 +40,10 @@ func TestReplayMatchesFirstResponse(t *testing.T) {
 	}{
 		"stored":      {"text/csv", "a,b", nil},
 		"file":        {"application/pdf", "%PDF", []byte("%PDF")},
-		"JSON file":   {"application/json", `{ "a": 1 }`, new([]byte(`{ "a": 1 }`))},
-		"base64":      {"application/json", "\"JVBERg==\"\n", []byte("%PDF")},
+		"empty file":  {"text/csv", "", []byte(nil)},
+		"JSON lines":  {"application/x-ndjson", "1\n2\n", new([]byte("1\n2\n"))},
+		"base64":      {"application/json", "\"MTIz\"\n", []byte("123")},
+		"text/json":   {"text/json; charset=utf-8", "\"a\"\n", "a"},
 		"text":        {"text/plain", "a", new("a")},
 		"JSON string": {"application/json", "\"1\"\n", "1"},
 		"vendor JSON": {"application/vnd.api+json", "{}\n", struct{}{}},

@@ -292,7 +292,6 @@ func TestReplayHookFails(t *testing.T) {
 		"503":         {func(context.Context) (any, error) { return nil, runtime.Errorf(503, "", "later") }, 503, "ServiceUnavailableException"},
 		"no body":     {func(context.Context) (any, error) { return nil, nil }, 500, runtime.TypeStateUnknown},
 		"nil pointer": {func(context.Context) (any, error) { return (*struct{})(nil), nil }, 500, runtime.TypeStateUnknown},
-		"nil file":    {func(context.Context) (any, error) { return []byte(nil), nil }, 500, runtime.TypeStateUnknown},
 		"no JSON":     {func(context.Context) (any, error) { return func() {}, nil }, 500, runtime.TypeStateUnknown},
 		"panic":       {func(context.Context) (any, error) { panic(plannedPanic) }, 500, runtime.TypeStateUnknown},
 		"client disconnects": {func(ctx context.Context) (any, error) {

@@ -3,47 +3,47 @@ package runtime
 import (
 	"bytes"
 	"cmp"
-	"encoding/json"
 	"net/http"
 	"reflect"
-	"strings"
+	"regexp"
 
-	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
 // This file encodes the bodies that Config.Replay and Config.Reconcile return.
 
-// isMissing reports whether a hook's body is nil, as after a lookup that found nothing.
+// jsonMediaType matches the media types of a single JSON value, including text/json and
+// application/x-amz-json-1.1, but not those of a sequence, such as application/x-ndjson.
+var jsonMediaType = regexp.MustCompile(`(?i)^[^;]*[/+-]json(-[\d.]+)?\s*(;|$)`)
+
+// isMissing reports whether a hook's body is nil or a nil pointer, as after a failed lookup.
 func isMissing(body any) bool {
-	if file, ok := body.([]byte); ok {
-		return file == nil
-	}
 	v := reflect.ValueOf(body)
 	return body == nil || v.Kind() == reflect.Pointer && v.IsNil()
 }
 
 // writeHookBody writes a success response with a hook's body. storedType is the first response's
 // Content-Type, if known.
-func writeHookBody(w http.ResponseWriter, r *http.Request, body any, storedType string) (err error) {
+func writeHookBody(w http.ResponseWriter, r *http.Request, body any, storedType string) error {
 	if isMissing(body) {
 		WriteResponse(w, r, "", nil)
 		return nil
 	}
 	state := requestStateOf(r.Context())
 	contentType := cmp.Or(state.response.header.Get("Content-Type"), storedType, "application/json")
-	isJSON := httpmsg.IsJSON(http.Header{"Content-Type": {contentType}})
-	parts := verbatimBody(body, isJSON)
-	if parts == nil {
-		if parts, err = jsoncodec.MarshalBody(body); err != nil {
-			return err
+	if !jsonMediaType.MatchString(contentType) {
+		if content, ok := fileContent(body); ok {
+			WriteResponse(w, r, contentType, content)
+			return nil
 		}
-		isJSON = true
-		if !strings.Contains(contentType, "json") { // the first response was a file
-			contentType = "application/json"
-		}
+		contentType = "application/json"
 	}
-	if isJSON && state.op.FilterResponse != nil {
+
+	parts, err := jsoncodec.MarshalBody(body)
+	if err != nil {
+		return err
+	}
+	if state.op.FilterResponse != nil {
 		parts = [][]byte{state.op.FilterResponse(ResponseStatus(r.Context()), bytes.Join(parts, nil))}
 	}
 	WriteResponse(w, r, contentType, parts[0])
@@ -53,21 +53,17 @@ func writeHookBody(w http.ResponseWriter, r *http.Request, body any, storedType 
 	return nil
 }
 
-// verbatimBody returns body as a single part if it is a file or text, or nil if it needs encoding.
-func verbatimBody(body any, isJSON bool) [][]byte {
+// fileContent returns body's bytes if it has a type that functions use for a file or text.
+func fileContent(body any) ([]byte, bool) {
 	switch value := body.(type) {
-	case *[]byte:
-		return verbatimBody(*value, isJSON)
-	case *string:
-		return verbatimBody(*value, isJSON)
 	case []byte:
-		if !isJSON || json.Valid(value) {
-			return [][]byte{value}
-		}
+		return value, true
+	case *[]byte:
+		return *value, true
 	case string:
-		if !isJSON {
-			return [][]byte{[]byte(value)}
-		}
+		return []byte(value), true
+	case *string:
+		return []byte(*value), true
 	}
-	return nil
+	return nil, false
 }
