@@ -256,14 +256,15 @@ func TestIgnoredArgumentOfDBIsLogged(t *testing.T) {
 		defer conn.Close()
 		tx, _ := other.Begin()
 		defer tx.Rollback()
-		type wrapper struct{ bun.IDB }
+		type wrapper struct{ *bun.DB }
+		placeholders := []bun.IDB{nil, (*bun.DB)(nil), (*bun.Tx)(nil), (*wrapper)(nil), &struct{ bun.IDB }{}}
 		hooked := own.WithQueryHook(afterQueryHook(func(context.Context, *bun.QueryEvent) {}))
 
 		for _, ignored := range []bun.IDB{other, wrapper{other}, own.WithNamedArg("shop", 1), hooked, conn, &conn, tx} {
 			n := plain.withLog(t)
 			n.checkJoins(t, "", func(ctx context.Context) error {
 				return bunstore.DB(ctx, own).RunInTx(ctx, nil, func(ctx context.Context, nested bun.Tx) error {
-					for _, same := range []bun.IDB{nil, (*bun.DB)(nil), wrapper{own}, nested, nested.NewSelect().DB()} {
+					for _, same := range append(placeholders, wrapper{own}, nested, nested.NewSelect().DB()) {
 						bunstore.DB(ctx, same)
 					}
 					return nil

@@ -14,9 +14,9 @@ type inspectablePool interface {
 // isFromOtherPool reports whether conn, which must be in use, definitely doesn't come from pool.
 // pool may be nil. pgx can't tell which pool a connection belongs to, but that pool must have an
 // acquired connection and the same connection string.
-func isFromOtherPool(conn *pgx.Conn, pool Querier) bool {
+func isFromOtherPool(conn *pgx.Conn, pool Pool) bool {
 	inspected, ok := pool.(inspectablePool)
-	if !ok || inspected == (*pgxpool.Pool)(nil) {
+	if !ok {
 		return false
 	}
 	return inspected.Stat().AcquiredConns() == 0 || inspected.Config().ConnString() != conn.Config().ConnString()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/onceberg/onceberg/internal/database/sqltx"
 )
@@ -29,7 +30,7 @@ type Querier interface {
 // DB returns the same transaction as bunstore.DB. It returns fallback if ctx has no transaction or
 // that transaction has committed. The transaction begins with the first statement, and its
 // statements fail once the handler has returned. It always comes from the store's pool, so passing
-// another pool logs a warning once.
+// another *pgxpool.Pool logs a warning once.
 //
 // In two-phase mode, the default, DB always returns fallback, so each statement commits by itself
 // and FOR UPDATE holds no lock. A lock or a multi-statement change then needs its own transaction.
@@ -47,13 +48,16 @@ func DB(ctx context.Context, fallback Querier) Querier {
 	if fallback != nil && !sqltx.Exists(ctx) { // the mutation is committed
 		return fallback
 	}
-	return querier{t: t, pool: fallback}
+	if pool, _ := fallback.(*pgxpool.Pool); pool != nil { // any other value may be a stub
+		return querier{t: t, pool: pool}
+	}
+	return querier{t: t}
 }
 
 // querier streams results from the transaction's connection, without buffering them.
 type querier struct {
 	t    *sqltx.Tx
-	pool Querier // the fallback passed to DB
+	pool Pool // the pool passed to DB, or nil
 }
 
 // stdlibConn is a database/sql driver connection backed by pgx.

@@ -19,7 +19,7 @@ import (
 type sharedQuerier struct {
 	t         *sqltx.Tx
 	savepoint *sqltx.Savepoint // nil outside the handler's own transactions
-	pool      Querier          // the pool passed to Join or DB; nil in a savepoint
+	pool      Pool             // the pool passed to Join or DB; nil in a savepoint
 }
 
 // nativeConn returns the transaction's connection, and warns if it isn't from q.pool.
