@@ -70,18 +70,20 @@ func TestLoggedLocationsOmitSecrets(t *testing.T) {
 	t.Parallel()
 	var s settings.Settings
 	for dsn, want := range map[string]string{
-		"postgres://u:s3cr3t@db/c":            "postgres://u:xxxxx@db/c",
-		"postgres://u:1/s3cr3t@db/c":          "postgres:xxxxx",
-		"postgres://db/c?password=s3cr3t":     "postgres://db/c",
-		"host=db password=s3cr3t dbname='c'":  "postgres:host=db dbname='c'",
-		`password = 'a\' host=s3cr3t' port=1`: "postgres:port=1",
-		`password=a\ host=s3cr3t port=1`:      "postgres:port=1",
-		"port=1 password='a host=s3cr3t":      "postgres:port=1",
-		"port=1 host= password=s3cr3t":        "postgres:port=1",
-		"dbname=postgres://u:s3cr3t@db/c":     "postgres:",
-		"mysql://u:s3cr3t@db/c":               "mysql://u:xxxxx@db/c",
-		"u:a@/s3cr3t@tcp(db)/c?x=s3cr3t":      "u:xxxxx@tcp(db)/c",
-		"file:/a.db?_pragma=key(s3cr3t)":      "file:/a.db",
+		"postgres://u:s3cr3t@db/c":              "postgres://u:xxxxx@db/c",
+		"postgres://u:1/s3cr3t@db/c":            "postgres:xxxxx",
+		"postgres://db/c?password=s3cr3t":       "postgres://db/c",
+		"postgres:///?password=s3cr3t&dbname=c": "postgres:///?dbname=c",
+		"postgres://u:1?host=s3cr3t&@db/c":      "postgres:xxxxx",
+		"host=db password=s3cr3t dbname='c'":    "postgres:host=db dbname='c'",
+		`password = 'a\' host=s3cr3t' port=1`:   "postgres:port=1",
+		`password=a\ host=s3cr3t port=1`:        "postgres:port=1",
+		"port=1 password='a host=s3cr3t":        "postgres:port=1",
+		"port=1 host= password=s3cr3t":          "postgres:port=1",
+		"dbname=postgres://u:s3cr3t@db/c":       "postgres:",
+		"mysql://u:s3cr3t@db/c":                 "mysql://u:xxxxx@db/c",
+		"u:a@/s3cr3t@tcp(db)/c?x=s3cr3t":        "u:xxxxx@tcp(db)/c",
+		"file:/a.db?_pragma=key(s3cr3t)":        "file:/a.db",
 	} {
 		s.Catalog.SQL.DSN, s.Idempotency.SQL.DSN = dsn, dsn
 		if got := backend.DatabaseAttr(&s).Value.String(); got != "[database="+want+" idempotency_database="+want+"]" {

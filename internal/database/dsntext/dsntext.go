@@ -50,16 +50,22 @@ func Redact(dsn string) string {
 
 var (
 	keywordPair = regexp.MustCompile(`(?s)[\w.]+\s*=\s*(?:'(?:[^'\\]|\\.)*'?|(?:[^\s\\]|\\.)*)`)
-	addressPair = regexp.MustCompile(`^(?:host|hostaddr|port|dbname|database|service)\s*=\s*'?[\pL\w./:,-]+'?$`)
+	addressPair = regexp.MustCompile(`^(?:host|hostaddr|port|dbname|database|service)\s*=\s*'?[\pL\w./:,%-]+'?$`)
 )
 
-// Describe is like Redact, but also reveals the address and database name of a DSN in keyword form.
+// Describe is like Redact, but also reveals the parameters that select a PostgreSQL server and
+// database.
 func Describe(dsn string) string {
-	if !IsKeywordForm(dsn) {
+	mayBeSecret := func(pair string) bool { return !addressPair.MatchString(pair) }
+	if IsKeywordForm(dsn) {
+		return "postgres:" + strings.Join(slices.DeleteFunc(keywordPair.FindAllString(dsn, -1), mayBeSecret), " ")
+	}
+	_, query, _ := strings.Cut(dsn, "?")
+	pairs := slices.DeleteFunc(strings.Split(query, "&"), mayBeSecret)
+	if len(pairs) == 0 || !urlForm.MatchString(dsn) {
 		return Redact(dsn)
 	}
-	pairs := slices.DeleteFunc(keywordPair.FindAllString(dsn, -1), func(pair string) bool { return !addressPair.MatchString(pair) })
-	return "postgres:" + strings.Join(pairs, " ")
+	return Redact(dsn) + "?" + strings.Join(pairs, "&")
 }
 
 // IsAmbiguous reports whether a driver could mistake part of the password for a host or database
