@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/spf13/pflag"
 )
 
 // Warnings describes settings that are valid but deprecated or probably unintended.
@@ -14,9 +16,7 @@ func (s *Settings) Warnings() []string {
 			warnings = append(warnings, key.Name+" (set by "+origin+") is deprecated; "+key.About)
 		}
 	}
-	for _, name := range s.repeatedFlags { // the values may be secrets
-		warnings = append(warnings, "--"+name+" is repeated, and only the last one applies; pass it once and separate the values with commas")
-	}
+	warnings = append(warnings, s.repeatedFlags...)
 	for _, name := range slices.Sorted(maps.Keys(s.valueWarnings)) {
 		warnings = append(warnings, s.valueWarnings[name])
 	}
@@ -32,6 +32,27 @@ func (s *Settings) Warnings() []string {
 	return append(warnings, s.storageWarnings()...)
 }
 
+// repeatedFlagWarnings describes the list flags that were given more than once, and other flags that
+// were given again without a value. It omits the values, which may be secrets.
+func repeatedFlagWarnings(flags *pflag.FlagSet) (warnings []string) {
+	if flags == nil {
+		return nil
+	}
+	flags.Visit(func(f *pflag.Flag) {
+		flag := "--" + f.Name
+		switch value, ok := f.Value.(*flagText); {
+		case ok && value.isList && value.uses > 1:
+			warnings = append(warnings, flag+" is repeated, and only the last one applies; pass it once and separate the values with commas")
+		case ok && value.wasFilled && value.text == "" && !isTLSFlag(flag):
+			warnings = append(warnings, flag+" is repeated, and the last one is empty, which clears it; pass it once")
+		}
+	})
+	return warnings
+}
+
+// isTLSFlag reports whether origin is one of the flags that the restore procedure clears on purpose.
+func isTLSFlag(origin string) bool { return strings.HasPrefix(origin, "--tls.") }
+
 const tildeWarning = " starts with ~, which is not expanded to a home directory; use an absolute path"
 
 // noteValue updates key's warning after current has replaced previous. Templates and shells turn an
@@ -41,7 +62,7 @@ func (s *Settings) noteValue(key Key, previous, current sourceText) {
 	switch {
 	case startsWithTilde(key.ValueFormat(), current.text):
 		s.valueWarnings[key.Name] = "the path in " + key.Name + " (set by " + current.origin + ")" + tildeWarning
-	case !isEmpty, strings.HasPrefix(current.origin, "--tls."): // empty flags are the documented way to turn off TLS
+	case !isEmpty, isTLSFlag(current.origin):
 		delete(s.valueWarnings, key.Name)
 	case previous.text != "" && previous.origin != defaultOrigin:
 		s.valueWarnings[key.Name] = current.origin + " is empty, which clears " + key.Name +

@@ -65,6 +65,8 @@ func TestWarningsAboutValues(t *testing.T) {
 		{"auth.rules-file: r", "ONCEBERG_AUTH_RULES_FILE=", "", "ONCEBERG_AUTH_RULES_FILE is empty, which clears auth.rules-file"},
 		{"auth.rules-file: r", "", "--auth.rules-file=", "--auth.rules-file is empty"},
 		{"", "ONCEBERG_AUTH_RULES_FILE=r", "--auth.rules-file=", "(set by ONCEBERG_AUTH_RULES_FILE)"},
+		{"", "", "--auth.rules-file=r --auth.rules-file=", "the last one is empty"},
+		{"", "", "--tls.cert=c --tls.cert=", ""},
 		{"allowed-hosts: [a]", "ONCEBERG_ALLOWED_HOSTS= ", "", "clears allowed-hosts"},
 		{"data-folder: a", "ONCEBERG_DATA_FOLDER= ", "", "clears data-folder"},
 		{"catalog.io: {s3.region: s3cr3t}", "ONCEBERG_CATALOG_IO={}", "", "clears catalog.io"},
