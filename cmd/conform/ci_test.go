@@ -20,7 +20,10 @@ import (
 
 func TestListAsJSON(t *testing.T) {
 	t.Parallel()
-	_, stdout, _ := conform(t, "--list", "--json")
+	_, stdout, stderr := conform(t, "--list", "--json", "--html", "-")
+	if !strings.Contains(stderr, "--list ignores") {
+		t.Errorf("stderr = %q, want a warning about --html", stderr)
+	}
 	var cases []struct{ ID, Sentence, Source string }
 	if err := json.Unmarshal([]byte(stdout), &cases); err != nil || len(cases) != len(conformance.Cases()) {
 		t.Fatalf("want a JSON list of all cases, got error %v for %s", err, stdout)
