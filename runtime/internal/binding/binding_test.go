@@ -128,4 +128,12 @@ func TestHostDigestSuitsEarlierReleases(t *testing.T) {
 	if !binding.HasSameTenant(earlier, r) {
 		t.Error("HasSameTenant() = false for an earlier release's record")
 	}
+
+	// On those releases, middleware could copy the tenant's host into the header.
+	r.Header.Set("Host", "tenant.example")
+	stored := binding.Tenant(r, []string{"Host"})
+	r.Host = "other-node"
+	if !binding.HasSameTenant(stored, r) {
+		t.Error("HasSameTenant() = false for the same Host header on another node")
+	}
 }
