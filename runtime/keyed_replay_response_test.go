@@ -34,19 +34,21 @@ func TestSummaryOfNoContentIsReplayedWithItsHeaders(t *testing.T) {
 
 func TestReplayMatchesFirstResponse(t *testing.T) {
 	t.Parallel()
+	const middlewareDefault = "application/vnd.acme.v1"
 	for name, test := range map[string]struct {
 		contentType, body string
 		fromHook          any // nil if the body is stored
 	}{
-		"stored":      {"text/csv", "a,b", nil},
-		"file":        {"application/pdf", "%PDF", []byte("%PDF")},
-		"empty file":  {"text/csv", "", []byte(nil)},
-		"JSON lines":  {"application/x-ndjson", "1\n2\n", new([]byte("1\n2\n"))},
-		"base64":      {"application/json", "\"MTIz\"\n", []byte("123")},
-		"text/json":   {"text/json; charset=utf-8", "\"a\"\n", "a"},
-		"text":        {"text/plain", "a", new("a")},
-		"JSON string": {"application/json", "\"1\"\n", "1"},
-		"vendor JSON": {"application/vnd.api+json", "{}\n", struct{}{}},
+		"stored":       {"text/csv", "a,b", nil},
+		"file":         {"application/pdf", "%PDF", []byte("%PDF")},
+		"empty file":   {"text/csv", "", []byte(nil)},
+		"JSON lines":   {"application/x-ndjson", "1\n2\n", new([]byte("1\n2\n"))},
+		"base64":       {"application/json", "\"MTIz\"\n", []byte("123")},
+		"text/json":    {"text/json; charset=utf-8", "\"a\"\n", "a"},
+		"text":         {"text/plain", "a", new("a")},
+		"JSON string":  {"application/json", "\"1\"\n", "1"},
+		"vendor JSON":  {"application/vnd.api+json", "{}\n", struct{}{}},
+		"middleware's": {middlewareDefault, "{}\n", struct{}{}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -72,7 +74,7 @@ func TestReplayMatchesFirstResponse(t *testing.T) {
 				router := server.http
 				server.http = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 					for name := range want {
-						w.Header().Set(name, "default")
+						w.Header().Set(name, middlewareDefault)
 					}
 					router.ServeHTTP(w, r)
 				})

@@ -34,12 +34,12 @@ func NormalizeHeader(header http.Header) {
 	}
 }
 
-// RemoveDefaults removes Content-Type, ETag and Location from a replay's header if o has its own.
+// RemoveDefaults removes Content-Type, ETag and Location from a replay's header if o's differ.
 // Values that middleware set ahead of the handler may not describe the stored response.
 func RemoveDefaults(header http.Header, o *store.Outcome) {
 	NormalizeHeader(header)
 	for _, name := range replayedHeaders {
-		if o.Header[name] != nil {
+		if stored := o.Header[name]; stored != nil && !slices.Equal(stored, header[name]) {
 			delete(header, name)
 		}
 	}
