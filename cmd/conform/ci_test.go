@@ -227,11 +227,14 @@ func TestJSONArgument(t *testing.T) {
 	report := writeTemp(t, "report")
 	t.Setenv("CONFORM_JSON", report)
 	_, list, _ := conform(t, "--list")
+	expectRun(t, 2, "--json and --baseline name the same file", "--list", "--json", report, "--baseline", report)
 	expectFile(t, report, "report")
+	t.Setenv("CONFORM_JUNIT", report+"/not-a-directory/junit.xml")
 	for _, file := range []string{report, filepath.Join(t.TempDir(), "new", "list.json")} {
 		expectRun(t, 0, list, "--list", "--json", file)
 		expectFile(t, file, list)
 	}
+	t.Setenv("CONFORM_JUNIT", "")
 	expectRun(t, 0, `"results"`, "--only", "server/lifetime", "--json", startServer(t, configWithKeys))
 }
 
