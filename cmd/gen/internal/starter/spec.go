@@ -144,12 +144,19 @@ func declaresKeys(text []byte) bool {
 // operationInput matches the starter server's use of an operation's input type.
 var operationInput = regexp.MustCompile(`\bcatalog\.(\w+)Input\b`)
 
+// configOperation matches the generated code for getConfig, under another ID or base path too.
+var configOperation = regexp.MustCompile(`\bGetConfigInput\b|GET \S*/v1/config\b`)
+
 // checkOperations returns an error if the starter server implements operations that were not
 // generated. It reads the generated code, because overlays and settings can add or remove some.
 func (p *Project) checkOperations() error {
 	generated, err := os.ReadFile(filepath.Join(p.generatedDir, "server.gen.go"))
 	if err != nil {
 		return err
+	}
+	// The starter compiles without this operation, and a team may serve it on its own route.
+	if !configOperation.Match(generated) {
+		p.NextSteps = "Engines first call getConfig (GET /v1/config), which the spec lacks or the settings omit; add it.\n" + p.NextSteps
 	}
 	var missing []string
 	for file, text := range p.files {
