@@ -64,8 +64,9 @@ func TestJoiningAnotherPoolIsLogged(t *testing.T) {
 			func(ctx context.Context, db pgxtx.Pool) error { return db.QueryRow(ctx, "SELECT 1").Scan(nil) },
 			func(ctx context.Context, _ pgxtx.Pool) error {
 				_, errNil := pgxtx.DB(ctx, (*pgxpool.Pool)(nil)).Exec(ctx, "SELECT 1")
+				_, errZero := pgxtx.DB(ctx, new(pgxpool.Pool)).Exec(ctx, "SELECT 1")
 				_, err := pgxtx.DB(ctx, joined).Exec(ctx, "SELECT 1")
-				return errors.Join(errNil, err)
+				return errors.Join(errNil, errZero, err)
 			},
 			func(ctx context.Context, db pgxtx.Pool) error {
 				return pgx.BeginFunc(ctx, db, func(pgx.Tx) error { return nil })

@@ -19,5 +19,6 @@ func isFromOtherPool(conn *pgx.Conn, pool Pool) bool {
 	if !ok {
 		return false
 	}
+	defer func() { _ = recover() }() // a stub such as new(pgxpool.Pool) panics in every method
 	return inspected.Stat().AcquiredConns() == 0 || inspected.Config().ConnString() != conn.Config().ConnString()
 }

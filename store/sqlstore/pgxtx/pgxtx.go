@@ -48,7 +48,7 @@ func DB(ctx context.Context, fallback Querier) Querier {
 	if fallback != nil && !sqltx.Exists(ctx) { // the mutation is committed
 		return fallback
 	}
-	if pool, _ := fallback.(*pgxpool.Pool); pool != nil { // any other value may be a stub
+	if pool, ok := fallback.(*pgxpool.Pool); ok { // a mock may not expect calls
 		return querier{t: t, pool: pool}
 	}
 	return querier{t: t}
