@@ -49,6 +49,12 @@ func TestReplayMatchesFirstResponse(t *testing.T) {
 		"JSON string":  {"application/json", "\"1\"\n", "1"},
 		"vendor JSON":  {"application/vnd.api+json", "{}\n", struct{}{}},
 		"middleware's": {middlewareDefault, "{}\n", struct{}{}},
+
+		"vendor object":  {"application/vnd.acme.v2", "{}\n", struct{}{}},
+		"vendor string":  {middlewareDefault, "\"a\"\n", "a"},
+		"vendor pointer": {"Application/VND.acme; v=1+2", "\"a\"\n", new("a")},
+		"vendor file":    {"application/vnd.apache.parquet", "PAR1", []byte("PAR1")},
+		"vendor XML":     {"application/vnd.acme+xml", "<a/>", "<a/>"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

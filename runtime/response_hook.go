@@ -16,6 +16,10 @@ import (
 // application/x-amz-json-1.1, but not those of a sequence, such as application/x-ndjson.
 var jsonMediaType = regexp.MustCompile(`(?i)^[^;]*[/+-]json(-[\d.]+)?\s*(;|$)`)
 
+// vendorMediaType matches vendor media types without a suffix. They name either a file format, such
+// as application/vnd.apache.parquet, or a version of a JSON API, such as application/vnd.acme.v1.
+var vendorMediaType = regexp.MustCompile(`(?i)^application/vnd\.[^;+]*(;|$)`)
+
 // isMissing reports whether a hook's body is nil or a nil pointer, as after a failed lookup.
 func isMissing(body any) bool {
 	v := reflect.ValueOf(body)
@@ -31,7 +35,7 @@ func writeHookBody(w http.ResponseWriter, r *http.Request, body any, storedType 
 	}
 	state := requestStateOf(r.Context())
 	contentType := cmp.Or(state.response.header.Get("Content-Type"), storedType, "application/json")
-	if !jsonMediaType.MatchString(contentType) {
+	if !isJSONBody(contentType, body) {
 		if content, ok := fileContent(body); ok {
 			WriteResponse(w, r, contentType, content)
 			return nil
@@ -51,6 +55,16 @@ func writeHookBody(w http.ResponseWriter, r *http.Request, body any, storedType 
 		_, _ = w.Write(part) // fails only after a disconnect, or if the status forbids a body
 	}
 	return nil
+}
+
+// isJSONBody reports whether contentType describes body's JSON encoding. A vendor media type is
+// ambiguous, so the body's type decides: only bytes are a file.
+func isJSONBody(contentType string, body any) bool {
+	switch body.(type) {
+	case []byte, *[]byte:
+		return jsonMediaType.MatchString(contentType)
+	}
+	return jsonMediaType.MatchString(contentType) || vendorMediaType.MatchString(contentType)
 }
 
 // fileContent returns body's bytes if it has a type that functions use for a file or text.
