@@ -162,6 +162,7 @@ vet: ## type-check and vet the code, and check the GitHub workflows
 	go vet ./... ./cmd/server/...
 	cd tests/routers && GOWORK=off go vet ./...
 	cd tests/gorm && GOWORK=off go vet ./...
+	cd tests/otelmetrics && GOWORK=off go vet ./...
 	@"$$(scripts/tool tools/release github.com/rhysd/actionlint/cmd/actionlint)" .github/workflows/*.yml
 
 .PHONY: fmt
@@ -175,6 +176,7 @@ lint: ## check formatting and run the linters
 	@cd cmd/server && $(LINT) run --allow-parallel-runners
 	@cd tests/routers && GOWORK=off $(LINT) run --allow-parallel-runners
 	@cd tests/gorm && GOWORK=off $(LINT) run --allow-parallel-runners
+	@cd tests/otelmetrics && GOWORK=off $(LINT) run --allow-parallel-runners
 
 BENCH := go test -run '^$$' -timeout 1h -bench
 
@@ -257,6 +259,7 @@ tidy: ## run go mod tidy in every module
 	cd tools/collector && go mod tidy
 	cd tests/routers && go mod tidy
 	cd tests/gorm && go mod tidy
+	cd tests/otelmetrics && go mod tidy
 	cd tests/speed && GOFLAGS=-mod=mod go generate . && go mod tidy
 	cd cmd/server && trap 'go mod edit -dropreplace $(MODULE)' EXIT && go mod edit -replace $(MODULE)=../.. && go mod tidy
 	@echo "Commit the changes, then run make pin on main to restore the library's checksums in cmd/server/go.sum."

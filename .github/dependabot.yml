@@ -14,6 +14,7 @@ updates:
       - /
       - /cmd/server
       - /tests/gorm
+      - /tests/otelmetrics
       - /tests/routers
       - /tests/speed
       - /tools

@@ -18,6 +18,7 @@
 //	guardmodel    the guard and the stores against a model
 //	transactions  random handlers in transactional mode, versus a pool and a plain transaction
 //	gorm          GORM in the request's transaction
+//	otelmetrics   the guard's metrics and spans, with the OpenTelemetry SDK
 //	largetable    the cost of large tables
 //	warehouse     the metadata files of a catalog
 //	clients       Java and Python code that other tests use to drive real engines

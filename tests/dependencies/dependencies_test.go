@@ -118,7 +118,7 @@ func TestForbiddenNamesExist(t *testing.T) {
 }
 
 // TestRootModule checks that depending on the root module pulls in few other modules, and leaves an
-// application's gRPC and cloud SDK versions alone.
+// application's gRPC, cloud SDK and OpenTelemetry SDK versions alone.
 func TestRootModule(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("../../go.mod")
@@ -132,8 +132,9 @@ func TestRootModule(t *testing.T) {
 	if n := len(goMod.Require); n > 75 {
 		t.Errorf("go.mod lists %d modules, more than 75", n)
 	}
+	unwanted := slices.Concat(iceberg, clouds, []string{"go.opentelemetry.io/otel/sdk"})
 	for _, required := range imports.GoList(t, "../..", "-m", "-f", "{{.Path}}", "all") {
-		if required != signer && slices.ContainsFunc(slices.Concat(iceberg, clouds), func(name string) bool { return imports.Includes(name, required) }) {
+		if required != signer && slices.ContainsFunc(unwanted, func(name string) bool { return imports.Includes(name, required) }) {
 			t.Errorf("the root module requires %s; go mod why -m %[1]s", required)
 		}
 	}
