@@ -100,9 +100,28 @@ func (r *reader) followSpecUpdate(page string) {
 	r.Run("go generate ./...")
 }
 
-// TestStarterManualKeepsOapiCodegen follows the only task that starts in its own directory.
+// TestStarterManualKeepsOapiCodegen follows the only task that starts in its own directory. The
+// recipe at its end is a correct setup, so that server must not log any warning or error.
 func TestStarterManualKeepsOapiCodegen(t *testing.T) {
-	newReader(t).Follow(readFile(t, filepath.Join(interop.Root, "docs", "tasks", oapiCodegenPage)))
+	page := readFile(t, filepath.Join(interop.Root, "docs", "tasks", oapiCodegenPage))
+	const start = "```sh\ngo run .\n```"
+	lastStart := strings.LastIndex(page, start)
+	if lastStart < 0 {
+		t.Fatalf("%s never starts the server", oapiCodegenPage)
+	}
+	r := newReader(t)
+	r.Follow(page[:lastStart])
+
+	exports := r.Exports
+	r.Exports += "exec 2>server.log\n" // only for the server
+	r.RestartServer()
+	r.Exports = exports
+	r.Follow(page[lastStart+len(start):])
+
+	log := manual.Read(t, r.Folder, "server.log")
+	if strings.Contains(log, "WARN") || strings.Contains(log, "ERROR") {
+		t.Errorf("the recipe's server logged a problem:\n%s", log)
+	}
 }
 
 const (
