@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 
@@ -49,6 +51,42 @@ func TestCheckLocation(t *testing.T) {
 		if err := files.NewStore(nil).AllowOnly(bad); err == nil {
 			t.Errorf("AllowOnly(%q) succeeded, want an error", bad)
 		}
+	}
+}
+
+// A location is valid whether or not its directory exists yet, so it is also valid while another
+// process creates or removes that directory.
+func TestCheckLocationWhileItChanges(t *testing.T) {
+	t.Parallel()
+	home := t.TempDir()
+	store := files.NewStore(nil)
+	if err := store.AllowOnly(home); err != nil {
+		t.Fatal(err)
+	}
+	for name, create := range map[string]func(path string) error{
+		"directory":     func(path string) error { return os.Mkdir(path, 0o700) },
+		"absolute link": func(path string) error { return os.Symlink(home, path) },
+		"relative link": func(path string) error { return os.Symlink(".", path) },
+	} {
+		path := filepath.Join(home, name)
+		var done atomic.Bool
+		var writer sync.WaitGroup
+		writer.Go(func() {
+			for !done.Load() {
+				if err := errors.Join(create(path), os.Remove(path)); err != nil {
+					t.Error(err)
+					return
+				}
+			}
+		})
+		for range 10_000 {
+			if err := store.CheckLocation(path + "/t"); err != nil {
+				t.Errorf("%s: got %v, want no error", name, err)
+				break
+			}
+		}
+		done.Store(true)
+		writer.Wait()
 	}
 }
 
