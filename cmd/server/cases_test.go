@@ -213,7 +213,7 @@ func TestErrorFormat(t *testing.T) {
 				c.name, a.status, a.header.Get("Content-Type"), a.text, c.status, c.errorType)
 		}
 	}
-	if a := p.do(http.MethodGet, "/v1/namespaces", ""); a.text != `{"namespaces":[]}` {
+	if a := p.do(http.MethodGet, "/v1/namespaces", ""); a.text != `{"namespaces":[],"next-page-token":null}` {
 		t.Errorf("a namespace was created: %s", a.text)
 	}
 }

@@ -211,7 +211,7 @@ func TestDatabaseOutage(t *testing.T) {
 	if a := p.createNamespace("a", newKey(t)); a.status != 503 || a.header.Get("Retry-After") == "" {
 		t.Errorf("keyed create returned %d %v %s, want 503 with Retry-After", a.status, a.header, a.text)
 	}
-	if a := p.do(http.MethodGet, "/v1/namespaces", ""); a.status != 200 || a.text != `{"namespaces":[]}` {
+	if a := p.do(http.MethodGet, "/v1/namespaces", ""); a.status != 200 || a.text != `{"namespaces":[],"next-page-token":null}` {
 		t.Errorf("list namespaces returned %d %s, want 200 and an empty list", a.status, a.text)
 	}
 	database.Start(t)

@@ -103,8 +103,8 @@ func TestMessages(t *testing.T) {
 	}
 	// The failed requests have not changed the catalog.
 	for path, want := range map[string]string{
-		tablesPath:         `{"identifiers":[{"name":"other","namespace":["ns"]},{"name":"table","namespace":["ns"]}]}`,
-		viewsPath:          `{"identifiers":[{"name":"view","namespace":["ns"]},{"name":"view2","namespace":["ns"]}]}`,
+		tablesPath:         `{"identifiers":[{"name":"other","namespace":["ns"]},{"name":"table","namespace":["ns"]}],"next-page-token":null}`,
+		viewsPath:          `{"identifiers":[{"name":"view","namespace":["ns"]},{"name":"view2","namespace":["ns"]}],"next-page-token":null}`,
 		tablePath("table"): table.text,
 	} {
 		if r := s.get(path); r.text != want {

@@ -183,7 +183,7 @@ func TestUnusualNames(t *testing.T) {
 func TestMissingParents(t *testing.T) {
 	t.Parallel()
 	s := start(t, catalog.Config{})
-	if r := s.get("/v1/namespaces?parent="); r.text != `{"namespaces":[]}` { // the root always exists
+	if r := s.get("/v1/namespaces?parent="); r.text != `{"namespaces":[],"next-page-token":null}` { // the root always exists
 		t.Errorf("listing the root returned %d %s, want an empty list", r.status, r.text)
 	}
 	s.must(200, s.create("a", "b", "c"))
@@ -243,11 +243,11 @@ func (s server) pages(query string, size int) (pages [][]string) {
 		names, next, r := s.list(fmt.Sprintf("?%spageSize=%d&pageToken=%s", query, size, url.QueryEscape(token)))
 		s.must(200, r)
 		pages = append(pages, names)
-		if _, ok := r.body["next-page-token"]; !ok {
+		if value, ok := r.body["next-page-token"]; ok && value == nil {
 			return pages
 		}
 		if next == "" {
-			s.t.Fatalf("the page token is empty, so clients would repeat the first page forever: %s", r.text)
+			s.t.Fatalf("got %s, want a page token or null", r.text)
 		}
 		token = next
 	}
@@ -271,8 +271,8 @@ func TestPages(t *testing.T) {
 	all := []string{"p|a", "p|b", "p|c", "p|d", "p|e", "p|ü"}
 	for _, query := range []string{"", "&pageSize=2", "&pageToken=", "&pageToken=&pageSize=100"} {
 		names, _, r := s.list("?parent=p" + query)
-		if _, ok := r.body["next-page-token"]; !cmp.Equal(names, all) || ok {
-			t.Errorf("%q: got %s; want everything", query, r.text)
+		if token, ok := r.body["next-page-token"]; !cmp.Equal(names, all) || !ok || token != nil {
+			t.Errorf("%q: got %s; want everything and a null token", query, r.text)
 		}
 	}
 }

@@ -112,6 +112,10 @@ func checkSameResponses(t *testing.T, url string, exchanges []exchange) {
 		if properties, ok := value["properties"].(map[string]any); ok {
 			delete(properties, "location")
 		}
+		// Releases up to 0.20 omitted the null token that ends a listing.
+		if value["next-page-token"] == nil {
+			delete(value, "next-page-token")
+		}
 		return value
 	}
 	for _, want := range exchanges {
