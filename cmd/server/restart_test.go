@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
+
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 // TestRestartWithMemoryStore checks a retry after a restart that has deleted the records. The
@@ -35,5 +37,36 @@ func TestRestartWithMemoryStore(t *testing.T) {
 	}
 	if a := create(second, uuid.Must(uuid.NewV7()).String()); a.status != 409 || a.errorType() != "AlreadyExistsException" {
 		t.Errorf("create with a new key returned %d %s, want 409 AlreadyExistsException", a.status, a.text)
+	}
+}
+
+// After a purge, only the record still has the metadata that a commit returned.
+func TestReplayOfLargeCommitAfterPurge(t *testing.T) {
+	t.Parallel()
+	const table = "/v1/namespaces/a/tables/t"
+	commit := `{"requirements":[],"updates":[{"action":"set-properties","updates":{"a":"` + strings.Repeat("x", 200_000) + `"}}]}`
+	for flags, want := range map[string]int{
+		"":                                       500,
+		"--idempotency.max-stored-metadata=1MiB": 200,
+		"--idempotency.max-stored-metadata=1MiB --idempotency.max-stored-body=256KiB": 500,
+	} {
+		warehouse, key := t.TempDir(), newKey(t)
+		p := start(t, append(strings.Fields(flags), "--idempotency.enabled", "--catalog.warehouse", warehouse)...)
+		p.createNamespace("a", newKey(t))
+		p.do(http.MethodPost, "/v1/namespaces/a/tables", `{"name":"t","schema":{"type":"struct","fields":[]}}`)
+		first := p.do(http.MethodPost, table, commit, "Idempotency-Key", key)
+		if first.status != 200 {
+			t.Fatalf("the commit returned %d %s, want 200", first.status, first.text)
+		}
+		p.do(http.MethodDelete, table+"?purgeRequested=true", "")
+		testkit.Wait(t, "the purge", func() bool {
+			_, err := os.Stat(strings.TrimPrefix(first.body["metadata-location"].(string), "file://"))
+			return os.IsNotExist(err)
+		})
+
+		retry := p.do(http.MethodPost, table, commit, "Idempotency-Key", key)
+		if retry.status != want || want == 200 && retry.text != first.text {
+			t.Errorf("with flags %q, the retry returned %d %.200s, want %d", flags, retry.status, retry.text, want)
+		}
 	}
 }

@@ -62,7 +62,7 @@ func TestReplaysWithoutFiles(t *testing.T) {
 	})
 }
 
-// A record keeps up to 32 KiB of metadata, and more for a creation.
+// By default, a record keeps up to 32 KiB of metadata, and more for a creation.
 func TestStoredMetadataLimits(t *testing.T) {
 	onSQLite(t, catalog.Config{}, func(t *testing.T, s server) {
 		_, wideCreation := s.postWithKey(tablesPath, withComment(newTable("wide"), 250<<10))
