@@ -49,6 +49,8 @@ type Tx struct {
 	// unbufferedRows counts the open rows if dropsOpenRows is true; see open_rows.go.
 	unbufferedRows atomic.Int32
 	dropsOpenRows  bool
+	// usedPools is the set of pools passed to IsFirstUseOf.
+	usedPools sync.Map
 
 	gate        gate
 	pending     pendingWrites

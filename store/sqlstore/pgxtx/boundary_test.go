@@ -54,10 +54,12 @@ func TestStatementsAfterMutation(t *testing.T) {
 }
 
 func TestJoiningAnotherPoolIsLogged(t *testing.T) {
-	pool := newPool(t)
+	// New2 removes the pool's settings from its connections' string.
+	pool := must(pgxpool.New2(t.Context(), newPool(t).Config().ConnString()+"&pool_max_conns=8", pgxpool.Options{}))
+	t.Cleanup(pool.Close)
 	busy := newPool(t)
 	defer must(busy.Acquire(t.Context())).Release()
-	twin := must(pgxpool.NewWithConfig(t.Context(), pool.Config()))
+	twin := must(pgxpool.New2(t.Context(), pool.Config().ConnString(), pgxpool.Options{}))
 	defer twin.Close()
 	for name, joined := range map[string]*pgxpool.Pool{"own": pool, "other": newPool(t), "busy": busy, "twin": twin} {
 		for _, use := range []func(context.Context, pgxtx.Pool) error{
@@ -81,6 +83,32 @@ func TestJoiningAnotherPoolIsLogged(t *testing.T) {
 				t.Errorf("%s pool: log = %q, want one warning for another pool and none for the store's own", name, log)
 			}
 		}
+	}
+}
+
+// countingPool counts the copies of its configuration. Its type is not comparable.
+type countingPool struct {
+	*pgxpool.Pool
+	count func()
+}
+
+func (p countingPool) Config() *pgxpool.Config {
+	p.count()
+	return p.Pool.Config()
+}
+
+func TestPoolIsCheckedOncePerTransaction(t *testing.T) {
+	pool, copies := newPool(t), 0
+	records, _ := recordsWithLog(t, pool)
+	db := pgxtx.Join(countingPool{pool, func() { copies++ }})
+	for range 2 {
+		wantError(t, records.RunInTransaction(t.Context(), func(ctx context.Context) error {
+			useAll(ctx, db)
+			return nil
+		}), nil)
+	}
+	if copies != 2 {
+		t.Errorf("two transactions copied the configuration %d times, want 2", copies)
 	}
 }
 

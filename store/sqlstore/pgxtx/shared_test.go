@@ -57,6 +57,18 @@ var poolReads = map[string]func(ctx context.Context, db pgxtx.Pool) string{
 		rows, err := db.Query(ctx, "SELECT missing")
 		return fmt.Sprint(err) + fmt.Sprint(pgx.CollectRows(rows, pgx.RowToMap))
 	},
+	"error while reading": func(ctx context.Context, db pgxtx.Pool) string {
+		rows, err := db.Query(ctx, "SELECT 1/n FROM generate_series(-1, 0) n")
+		return fmt.Sprint(err) + fmt.Sprint(pgx.CollectRows(rows, pgx.RowToMap))
+	},
+	"unsent query": func(ctx context.Context, db pgxtx.Pool) string {
+		errPrepare := db.QueryRow(ctx, "SELECT 7").Scan(nil)
+		canceled, cancel := context.WithCancel(ctx)
+		cancel()
+		rows, err := db.Query(canceled, "SELECT 7")
+		rows.Close()
+		return fmt.Sprint(errPrepare, errors.Is(err, context.Canceled))
+	},
 	"batch":         readBatch("DELETE FROM namespaces"),
 	"failing batch": readBatch("SELECT 1/n FROM generate_series(-1, 0) n"),
 	"invalid batch": readBatch("SELECT missing"),
