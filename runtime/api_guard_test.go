@@ -36,6 +36,8 @@ func TestConfigErrorNamesField(t *testing.T) {
 			{"OnStoreError", runtime.Config{OnStoreError: "panic"}},
 			{"MaxStoredBody", runtime.Config{MaxStoredBody: -1}},
 			{"MaxStoredBody", runtime.Config{MaxStoredBody: 1<<30 + 1}},
+			{"MaxStoredMetadata", runtime.Config{MaxStoredMetadata: -1}},
+			{"MaxStoredMetadata", runtime.Config{MaxStoredMetadata: 1<<30 + 1}},
 			{"MaxRequestBody", runtime.Config{MaxRequestBody: -1}},
 			{"Mode", runtime.Config{Mode: "three-phase"}},
 			{"Mode", runtime.Config{Mode: runtime.ModeTransactional}}, // the store is not transactional

@@ -72,6 +72,14 @@ func TestLargeMetadataIsOmittedIfReloadable(t *testing.T) {
 			_, omit := r.FindSecrets(large, &outcome.Note{})
 			equal(t, "omit", omit, canSend)
 		}
+
+		r := c.receive("updateTable", commit)
+		r.Settings.MaxStoredMetadata = int64(len(large))
+		_, omit := r.FindSecrets(large, &outcome.Note{})
+		equal(t, "omit under a higher limit", omit, false)
+		r.Settings.MaxStoredBody = int64(len(large)) - 1
+		_, omit = r.FindSecrets(large, &outcome.Note{})
+		equal(t, "omit above MaxStoredBody", omit, true)
 	})
 }
 
