@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/runtime/codec"
 	"github.com/onceberg/onceberg/store"
 )
 
@@ -314,6 +315,58 @@ func TestReplayHookFails(t *testing.T) {
 				}
 				server.send(r).wantError(test.status, test.typ)
 				server.wantRuns(1)
+			})
+		})
+	}
+}
+
+// A hook's nil pointer is a failure unless the record or the operation shows what it stands for.
+func TestHookReturnsNilPointer(t *testing.T) {
+	t.Parallel()
+	type job struct{}
+	for name, test := range map[string]struct {
+		isNullable, isLost bool // Config.Reconcile completes a lost attempt
+		status             int  // chosen by the handler and by Config.Reconcile
+		result             *job
+		wantStatus         int
+		wantBody           string
+	}{
+		"null":                       {status: 200, wantStatus: 200, wantBody: "null"},
+		"202 without a body":         {status: 202, wantStatus: 202},
+		"failed lookup":              {status: 200, result: &job{}, wantStatus: 500},
+		"nullable, since deleted":    {isNullable: true, status: 200, result: &job{}, wantStatus: 200, wantBody: "null"},
+		"nullable, another status":   {isNullable: true, status: 201, result: &job{}, wantStatus: 500},
+		"lost, nullable":             {isNullable: true, isLost: true, status: 200, wantStatus: 200, wantBody: "null"},
+		"lost, 202 without a body":   {isLost: true, status: 202, wantStatus: 202},
+		"lost, and the lookup fails": {isLost: true, status: 200, wantStatus: 500},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				server := newServer(t, nil, func(cfg *runtime.Config) {
+					cfg.Replay = func(context.Context, *runtime.Request, []byte) (any, error) { return (*job)(nil), nil }
+					cfg.Reconcile = func(ctx context.Context, _ *runtime.Request) (runtime.ReconcileResult, any, error) {
+						runtime.SetStatus(ctx, test.status)
+						return runtime.ReconcileApplied, (*job)(nil), nil
+					}
+				})
+				op := &runtime.Operation{
+					ID: "take", Method: http.MethodPost, Path: "/jobs", Status: 200, NullResult: test.isNullable,
+					Idempotent: true, KeyHeader: keyHeader, CheckKey: func(string) error { return nil },
+				}
+				server.http = server.guard.Handler(op, op.Path, func(w http.ResponseWriter, r *http.Request) error {
+					if test.isLost {
+						return errors.New("connection closed during the commit")
+					}
+					runtime.Summarize(r.Context(), []byte("s"))
+					runtime.SetStatus(r.Context(), test.status)
+					return codec.RespondNullable(w, r, op, test.result)
+				})
+				r := request{path: op.Path, key: "take-1"}
+				server.send(r)
+				got := server.send(r)
+				if body := strings.TrimSpace(got.Body.String()); got.Code != test.wantStatus || got.Code != 500 && body != test.wantBody {
+					t.Errorf("retry returned %d %q, want %d %q", got.Code, body, test.wantStatus, test.wantBody)
+				}
 			})
 		})
 	}
