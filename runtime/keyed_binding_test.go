@@ -146,6 +146,26 @@ func TestKeyIsBoundToBasePath(t *testing.T) {
 	})
 }
 
+// Over HTTP/2, net/http leaves a client's host field in the header, next to the authority.
+func TestHostFieldDoesNotOverrideAuthority(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := newServer(t, func(w http.ResponseWriter, r *http.Request) error {
+			return respondWith(200, `{"host":"`+runtime.RequestHeader(r.Context(), "Host")+`"}`)(w, r)
+		}, func(cfg *runtime.Config) { cfg.TenantHeaders = []string{"Host"} })
+		guarded := server.http
+		server.http = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			r.ProtoMajor = 2
+			guarded.ServeHTTP(w, r)
+		})
+		r := request{path: "http://a.example" + tablesPath, key: newKey(), header: http.Header{"Host": {"closed.example"}}}
+		server.send(r).want(200, `{"host":"a.example"}`)
+		server.send(r).wantReplay(200, `{"host":"a.example"}`)
+		r.path = "http://b.example" + tablesPath
+		server.send(r).wantError(422, runtime.TypeKeyReused)
+	})
+}
+
 func TestHostIsBoundOnlyIfListed(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
