@@ -147,6 +147,8 @@ type servedOperations struct {
 	handlers     map[string][]*guardedHandler // of generated APIs
 	// implemented holds the endpoints whose generated handlers have a function.
 	implemented map[string]bool
+	// hasDeclared is true once generated code has listed its functions, even if it has none.
+	hasDeclared bool
 }
 
 func newServedOperations() servedOperations {
@@ -159,6 +161,7 @@ func newServedOperations() servedOperations {
 func (s *servedOperations) markImplemented(endpoints []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.hasDeclared = true
 	for _, text := range endpoints {
 		s.implemented[text] = true
 	}
@@ -192,7 +195,7 @@ func (s *servedOperations) isLeftToMiddleware(e endpoint) bool {
 func (s *servedOperations) lacksFunction(op *Operation) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return len(s.implemented) > 0 && !s.implemented[op.Endpoint()]
+	return s.hasDeclared && !s.implemented[op.Endpoint()]
 }
 
 func (s *servedOperations) add(e endpoint, l entry.Layer) {

@@ -29,7 +29,7 @@ func (a *API[C]) uncoverHiddenRoutes(routes []codec.Route) {
 		}
 		if slices.ContainsFunc(templates, hides) && !slices.ContainsFunc(templates, templates[i].IsContinuedBy) {
 			route.Path += terminator
-			a.routes[a.router.Add(notFoundMethod, route.ColonPath(), a.routeNotFound)] = true
+			a.add(notFoundMethod, route.ColonPath(), a.routeNotFound)
 			templates = append(templates, pathtemplate.Route{Method: notFoundMethod, Path: route.Path})
 		}
 	}

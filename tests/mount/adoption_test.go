@@ -1,0 +1,232 @@
+package mount
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"strings"
+	"testing"
+
+	echo4 "github.com/labstack/echo/v4"
+	echo5 "github.com/labstack/echo/v5"
+
+	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/runtime/codec"
+	"github.com/onceberg/onceberg/runtime/echov4"
+	"github.com/onceberg/onceberg/runtime/echov5"
+	"github.com/onceberg/onceberg/store/memory"
+)
+
+// These tests cover an application with a non-Iceberg API that adopts the library one route at a
+// time.
+
+var (
+	getOrder     = &runtime.Operation{ID: "getOrder", Method: "GET", Path: "/orders/{id}", Status: 200}
+	getAddresses = &runtime.Operation{ID: "getAddresses", Method: "GET", Path: "/customers/{id}/addresses", Status: 200}
+	payOrder     = &runtime.Operation{
+		ID: "payOrder", Method: "POST", Path: "/orders/{id}/pay", Status: 201,
+		Idempotent: true, KeyHeader: "Idempotency-Key", CheckKey: func(string) error { return nil },
+	}
+)
+
+// shop is an Echo application of either version. Its error handler sends 410.
+type shop struct {
+	http.Handler
+	// own adds one of the application's routes. The method may be "ANY".
+	own     func(method, path string, h runtime.Handler)
+	mount   func([]codec.Route)
+	protect func(*runtime.Guard)
+}
+
+// newShop returns a shop that has middleware on its group, or on the router if v uses Register.
+func newShop(v version, middleware func(http.Handler) http.Handler) shop {
+	if strings.HasSuffix(v.name, "4") {
+		e := echo4.New()
+		e.HTTPErrorHandler = func(err error, c echo4.Context) { c.String(410, err.Error()) }
+		group := e.Group(v.base)
+		s := shop{Handler: e, protect: func(g *runtime.Guard) { echov4.Protect(e, g, payOrder) }}
+		s.own = func(method, path string, h runtime.Handler) {
+			handler := func(c echo4.Context) error { return h(c.Response(), c.Request()) }
+			if method == "ANY" {
+				group.Any(path, handler)
+				return
+			}
+			group.Add(method, path, handler)
+		}
+		if v.base == "" {
+			e.Use(echo4.WrapMiddleware(middleware))
+			s.mount = func(routes []codec.Route) { echov4.Register(e, routes) }
+			return s
+		}
+		group.Use(echo4.WrapMiddleware(middleware))
+		s.mount = func(routes []codec.Route) { echov4.Mount(e, group, routes) }
+		return s
+	}
+
+	e := echo5.New()
+	e.HTTPErrorHandler = func(c *echo5.Context, err error) { c.String(410, err.Error()) }
+	group := e.Group(v.base)
+	s := shop{Handler: e, protect: func(g *runtime.Guard) { echov5.Protect(e, g, payOrder) }}
+	s.own = func(method, path string, h runtime.Handler) {
+		method = strings.Replace(method, "ANY", echo5.RouteAny, 1)
+		group.Add(method, path, func(c *echo5.Context) error { return h(c.Response(), c.Request()) })
+	}
+	if v.base == "" {
+		e.Use(echo5.WrapMiddleware(middleware))
+		s.mount = func(routes []codec.Route) { echov5.Register(e, routes) }
+		return s
+	}
+	group.Use(echo5.WrapMiddleware(middleware))
+	s.mount = func(routes []codec.Route) { echov5.Mount(e, group, routes) }
+	return s
+}
+
+type functions map[*runtime.Operation]runtime.Handler
+
+func (f functions) routes(guard *runtime.Guard) []codec.Route {
+	operations := []*runtime.Operation{getOrder, getAddresses, payOrder}
+	table := codec.NewRouteTable(operations)
+	implemented := []string{}
+	for _, op := range operations {
+		handler := func(http.ResponseWriter, *http.Request) error { return runtime.NotImplemented(op) }
+		if f[op] != nil {
+			handler = f[op]
+			implemented = append(implemented, op.Endpoint())
+		}
+		table.Add(op, guard, handler)
+	}
+	guard.DeclareEndpoints(implemented)
+	return table.Routes()
+}
+
+// sends returns a handler that writes the value of status and the caller's name.
+func sends(status *int) runtime.Handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		w.WriteHeader(*status)
+		fmt.Fprint(w, runtime.Principal(r.Context()))
+		return nil
+	}
+}
+
+// signIn accepts any token but "invalid", and takes it as the caller's name.
+func signIn(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		name := r.Header.Get("Authorization")
+		if name == "invalid" {
+			w.WriteHeader(http.StatusUnauthorized)
+			return
+		}
+		next.ServeHTTP(w, r.WithContext(runtime.WithPrincipal(r.Context(), name)))
+	})
+}
+
+func TestOwnRouteWithLongestPathIsKept(t *testing.T) {
+	forEach(t, versions, func(t *testing.T, v version) {
+		for _, f := range []functions{{payOrder: sends(new(201))}, {}} {
+			for _, method := range []string{"GET", "ANY"} {
+				guard, log := newGuard(t)
+				s := newShop(v, signIn)
+				s.own(method, "/customers/:customer/addresses", sends(new(203)))
+				s.mount(f.routes(guard))
+				if got := v.send(s, "GET /customers/1/addresses"); got.Code != 203 || log.Len() > 0 {
+					t.Errorf("%s route, %d functions: got %d and log %q, want 203 and no log", method, len(f), got.Code, log)
+				}
+			}
+		}
+	})
+}
+
+func TestOwnRouteKeepsErrorHandler(t *testing.T) {
+	forEach(t, versions, func(t *testing.T, v version) {
+		for err, want := range map[error]int{errSuspended: 410, runtime.Errorf(404, "", "no such order"): 404} {
+			guard, _ := newGuard(t)
+			s := newShop(v, signIn)
+			s.mount(functions{payOrder: sends(new(201))}.routes(guard))
+			s.own("GET", "/orders/:id", func(http.ResponseWriter, *http.Request) error { return err })
+			if got := v.send(s, "GET /orders/1"); got.Code != want {
+				t.Errorf("error %q: got %d %s, want %d", err, got.Code, got.Body, want)
+			}
+		}
+	})
+}
+
+func TestOwnGETAuthorizesReplay(t *testing.T) {
+	forEach(t, versions, func(t *testing.T, v version) {
+		for _, servedBy := range []string{"earlier route", "later route", "function"} {
+			subrequests := 0 // that passed through the middleware
+			s := newShop(v, func(next http.Handler) http.Handler {
+				return signIn(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+					if runtime.IsGuardRequest(r.Context()) {
+						subrequests++
+					}
+					next.ServeHTTP(w, r)
+				}))
+			})
+			guard, log := newGuard(t)
+			status := new(200)
+			f := functions{payOrder: sends(new(201))}
+			s.own("GET", "/customers/:id/addresses", sends(new(200)))
+			switch servedBy {
+			case "earlier route":
+				s.own("GET", "/orders/:order", sends(status))
+			case "function":
+				f[getOrder] = sends(status)
+			}
+			s.mount(f.routes(guard))
+			if servedBy == "later route" {
+				s.own("GET", "/orders/:order", sends(status))
+			}
+
+			pay := func() int {
+				return v.send(s, "POST /orders/1/pay", "Authorization", "ann", "Idempotency-Key", "pay-1").Code
+			}
+			if first, retry := pay(), pay(); first != 201 || retry != 201 || log.Len() > 0 {
+				t.Errorf("%s: got %d, %d and log %q, want 201 twice and no log", servedBy, first, retry, log)
+			}
+			*status = http.StatusForbidden
+			if got := pay(); got != 500 {
+				t.Errorf("%s: got %d after access was revoked, want 500", servedBy, got)
+			}
+			if (subrequests == 0) != (servedBy == "function") {
+				t.Errorf("%s: %d subrequests passed through the middleware", servedBy, subrequests)
+			}
+		}
+	})
+}
+
+func TestAuthenticationBehindGuardIsReported(t *testing.T) {
+	forEach(t, mounts, func(t *testing.T, v version) {
+		for _, authorize := range []func(context.Context, *runtime.Request) error{
+			nil, func(context.Context, *runtime.Request) error { return nil },
+		} {
+			records, err := memory.New(memory.Options{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer records.Close()
+			var log bytes.Buffer
+			guard, err := runtime.NewGuard(records, runtime.Config{Authorize: authorize, Logger: slog.New(slog.NewTextHandler(&log, nil))})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer guard.Close(t.Context())
+			s := newShop(v, signIn)
+			s.own("POST", "/orders/:id/pay", sends(new(201)))
+			s.protect(guard)
+
+			for _, key := range []string{"pay-1", "pay-2"} {
+				for _, token := range []string{"ann", "ann", "bob", "invalid"} {
+					got := v.send(s, "POST /orders/1/pay", "Authorization", token, "Idempotency-Key", key)
+					if isAnns := got.Body.String() == "ann"; isAnns != (token == "ann") {
+						t.Errorf("Authorize set = %t: %s got %d %s", authorize != nil, token, got.Code, got.Body)
+					}
+				}
+			}
+			if got := strings.Count(log.String(), "WithPrincipal was called after the guard"); got != 1 {
+				t.Errorf("Authorize set = %t: got %d errors about the wiring, want 1:\n%s", authorize != nil, got, &log)
+			}
+		}
+	})
+}
