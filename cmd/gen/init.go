@@ -4,9 +4,11 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"os"
 	"os/signal"
 	"path/filepath"
 	"strings"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -27,9 +29,9 @@ func newInitCommand() *cobra.Command {
 			"--generate also accepts the spec of another API, which gets none of Iceberg's settings.\n" +
 			"gen reads that file in place if it is inside the module, and otherwise copies it.\n\n" +
 			"To choose the module name, run \"go mod init\" first. If the directory or a parent has a\n" +
-			"go.mod, the server joins that module. init adds onceberg to go.mod, lists the versions\n" +
-			"it changes, and updates go.sum and vendor. In a workspace, it adds the module to go.work\n" +
-			"unless GOWORK is off.\n\n" +
+			"go.mod, the server joins that module. init adds onceberg to go.mod, and updates go.sum\n" +
+			"and vendor. It lists the direct requirements and tools whose versions change, but not\n" +
+			"indirect ones. In a workspace, it adds the module to go.work unless GOWORK is off.\n\n" +
 			"An existing onceberg.yaml is extended with the settings that the server needs. Your\n" +
 			"other files are kept, except that --spec replaces your copy of Iceberg's spec; if you\n" +
 			"edited that copy, it is saved with an .old suffix. If init fails or is interrupted, it\n" +
@@ -66,7 +68,7 @@ func runInit(cmd *cobra.Command, options starter.Options) error {
 		return err
 	}
 	above := findParentProject(options.Folder)
-	ctx, stop := signal.NotifyContext(cmd.Context(), stopSignals...)
+	ctx, stop := moduleChangeContext(cmd)
 	defer stop()
 	// Buffer the generator's output, because a later step may still roll back the files it
 	// mentions.
@@ -83,6 +85,14 @@ func runInit(cmd *cobra.Command, options starter.Options) error {
 	}
 	fmt.Fprint(cmd.OutOrStdout(), project.DescribeSpecCopy(options.Spec), project.NextSteps, project.DescribeModule())
 	return nil
+}
+
+// moduleChangeContext returns the context for a command that changes a module. It prints progress
+// to standard error, and a stop signal cancels it so that the command can restore the files.
+func moduleChangeContext(cmd *cobra.Command) (context.Context, context.CancelFunc) {
+	// By default, printing to a closed pipe would kill gen halfway through the change.
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
+	return signal.NotifyContext(starter.WithProgress(cmd.Context(), cmd.ErrOrStderr()), stopSignals...)
 }
 
 // generateHandlers runs "gen generate" with the given configuration file.

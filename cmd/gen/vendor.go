@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"os/signal"
 
 	"github.com/spf13/cobra"
 
@@ -15,7 +14,8 @@ func newVendorCommand() *cobra.Command {
 		Short: "Copy onceberg into your module, so that it builds on other machines",
 		Long: "vendor copies the library, its commands and its manual, without tests, from a clone of\n" +
 			"onceberg to third_party/onceberg, and points the replace directive in go.mod at the\n" +
-			"copy. Commit that directory, and run vendor again to upgrade it.\n\n" +
+			"copy. Commit that directory, and run vendor again to upgrade it. It lists the direct\n" +
+			"requirements and tools whose versions change, but not indirect ones.\n\n" +
 			"CLONE defaults to the clone named in go.mod, or else the one gen was built from. In a\n" +
 			"workspace, all modules use the copy. If vendor fails or is interrupted, it restores all\n" +
 			"files.",
@@ -30,7 +30,7 @@ func newVendorCommand() *cobra.Command {
 			if len(args) > 0 {
 				clone = args[0]
 			}
-			ctx, stop := signal.NotifyContext(cmd.Context(), stopSignals...)
+			ctx, stop := moduleChangeContext(cmd)
 			defer stop()
 			text, err := starter.Vendor(ctx, clone)
 			fmt.Fprint(cmd.OutOrStdout(), text)

@@ -118,6 +118,34 @@ func TestWorkspaceKeepsSiblingsWorking(t *testing.T) {
 	}
 }
 
+// Strict servers from oapi-codegen 2.5 import a package that its runtime has since removed.
+func TestRemovedStrictMiddleware(t *testing.T) {
+	prepareWorkspaces(t)
+	const oldServer = `new app github.com/oapi-codegen/runtime/strictmiddleware/nethttp
+		go get -C app github.com/oapi-codegen/runtime@v1.1.2; go mod tidy -C app
+		go mod edit -C app -tool ` + module + `/cmd/gen -require ` + module + `@v0.0.0 -replace ` + module + `="$CLONE"
+		`
+	const sibling = "new lib; code app example.com/lib > app/lib.go; go work init lib app\n"
+	for _, prepare := range []string{oldServer, oldServer + sibling} {
+		for _, command := range []string{"init app", "vendor app"} {
+			printed := run(t, t.TempDir(), workspaceFunctions+prepare+"trap - ERR; ! "+command+" 2>&1")
+			if !strings.Contains(printed, "no files were changed") || !strings.Contains(printed, "regenerate your code") {
+				t.Errorf("%s%s: want an error that says to regenerate, got:\n%s", prepare, command, printed)
+			}
+		}
+	}
+}
+
+func TestProgress(t *testing.T) {
+	prepareWorkspaces(t)
+	stayOffline(t)
+	run(t, t.TempDir(), workspaceFunctions+`new app; init app > out 2> log
+		test "$(grep -c '^gen: compiling all packages in .*app$' log)" = 2; lacks '^gen: ' out
+		vendor app > out 2> log; grep '^gen: loading dependencies in .*app$' log; lacks '^gen: ' out
+		# A reader that leaves early doesn't stop the change halfway.
+		new piped; init piped --generate 2>&1 | true; works piped`)
+}
+
 // TestFailedCommandChangesNothing makes one go command invocation fail, or signals gen during it.
 func TestFailedCommandChangesNothing(t *testing.T) {
 	prepareWorkspaces(t)
@@ -140,7 +168,7 @@ func TestFailedCommandChangesNothing(t *testing.T) {
 		t.Setenv("STEP", test.step)
 		t.Setenv("FAULT", test.fault)
 		printed := run(t, dir, workspaceFunctions+"trap - ERR; PATH=$FAULTY:$PATH; ! "+test.command+" 2>&1")
-		if !strings.HasPrefix(printed, "gen: no files were changed: ") || !strings.Contains(printed, test.want) {
+		if !strings.Contains("\n"+printed, "\ngen: no files were changed: ") || !strings.Contains(printed, test.want) {
 			t.Errorf("case %+v: want a no-files-changed error that gives the cause, got:\n%s", test, printed)
 		}
 		if run(t, dir, workspaceFunctions+"files") != before {

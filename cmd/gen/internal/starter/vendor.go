@@ -194,8 +194,8 @@ func (m *module) usesCopyOf(other *module) bool {
 func (m *module) tidyForCopy(ctx context.Context) error {
 	if m.needsWorkspace {
 		// The temporary go.mod is never tidy, so just have the go command add missing modules.
-		_, err := m.runGo(ctx, "list", "-mod=mod", "-e", "-deps", "./...", "tool")
-		return err
+		problems, err := m.runGo(ctx, "list", "-mod=mod", "-e", "-deps", "-f", "{{with .Error}}{{.}}{{end}}", "./...", "tool")
+		return cmp.Or(err, checkStrictMiddleware(problems))
 	}
 	if _, err := m.runGo(ctx, "list", "-mod=readonly", "-deps", "./...", "tool"); err != nil {
 		return m.tidy(ctx)
