@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/metadata"
+	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
 func main() {
@@ -56,6 +57,7 @@ func run(listen, dsn string, maxWork int64, folders []string) error {
 		return err
 	}
 	defer s.Close()
+	fmt.Fprintln(os.Stderr, "Using database", cmp.Or(sqlstore.DescribeDSN(dsn), "sqlite:"+filepath.Join(folders[0], sqliteFile)))
 
 	listener, err := net.Listen("tcp", listen)
 	if err != nil {

@@ -102,6 +102,24 @@ func TestDatabaseOf(t *testing.T) {
 	}
 }
 
+func TestDescribeDSN(t *testing.T) {
+	t.Parallel()
+	for dsn, want := range map[string]string{
+		"":                                     "",
+		"postgres://u:secret@h:1/d":            "postgres://u:xxxxx@h:1/d",
+		"postgres://u:se/cret@h/d":             "postgres:xxxxx",
+		"postgres:///d?host=h&password=secret": "postgres:///d?host=h",
+		"host=h password='se cret' dbname=d":   "postgres:host=h dbname=d",
+		"mysql://u:secret@h/d":                 "mysql://u:xxxxx@h/d",
+		"u:secret@tcp(h:1)/d?tls=true":         "u:xxxxx@tcp(h:1)/d",
+		"sqlite:data/x.db?_pragma=key(secret)": "sqlite:data/x.db",
+	} {
+		if got := sqlstore.DescribeDSN(dsn); got != want {
+			t.Errorf("DescribeDSN(%q) = %q, want %q", dsn, got, want)
+		}
+	}
+}
+
 func TestMySQLParametersFromOtherClients(t *testing.T) {
 	t.Parallel()
 	for query, want := range map[string]string{
