@@ -85,8 +85,11 @@ func TestEmptyLists(t *testing.T) {
 	}
 	var earlier catalog.API
 	earlier.ListNamespaces, earlier.ListTables, earlier.ListViews, earlier.ListFunctions, earlier.UpdateProperties = empty, empty, empty, empty, empty
+	current.FetchScanTasks, earlier.FetchScanTasks = empty, empty
 	for _, h := range []http.Handler{generated.Handler(current, nil), catalog.Handler(earlier, nil)} {
 		for request, want := range map[string]string{
+			`POST /v1/namespaces/n/tables/t/tasks {"plan-task":"a"}`: `{"file-scan-tasks":[]}`,
+
 			"GET /v1/namespaces":                  `{"namespaces":[]}`,
 			"GET /v1/namespaces/n/tables":         `{"identifiers":[]}`,
 			"GET /v1/namespaces/n/views":          `{"identifiers":[]}`,
