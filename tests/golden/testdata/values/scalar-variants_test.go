@@ -60,6 +60,19 @@ func TestScalarFallback(t *testing.T) {
 	}
 }
 
+func TestWholeFloatKeepsItsPoint(t *testing.T) {
+	for want, number := range map[string]float64{"0.0": 0, "2.0": 2, "-3.0": -3, "1.5": 1.5, "1e+21": 1e21, "1e-7": 1e-7} {
+		var value Value
+		err := value.FromDouble(number)
+		if got, _ := value.MarshalJSON(); err != nil || string(got) != want {
+			t.Errorf("FromDouble(%v) = %s, %v; want %s", number, got, err, want)
+		}
+		if got, err := value.AsDouble(); err != nil || got != number {
+			t.Errorf("AsDouble of %s = %v, %v", want, got, err)
+		}
+	}
+}
+
 func TestNestedErrorCallsNoSecondFunction(t *testing.T) {
 	var got string
 	value := parse[Value](t, `"2026-01-02"`)
