@@ -118,15 +118,15 @@ func TestPlan(t *testing.T) {
 		},
 		"existing server with bun, and generated handlers": {
 			files: files{"go.mod": goMod + "\nrequire " + bunModule + " v1.2.18\n", "app.go": program}, generate: true,
-			want: files{next: "bunguard.New(ctx, db, runtime.Config{Mode: runtime.ModeTransactional})"},
+			want: files{next: "bunguard.New(ctx, db, runtime.Config{Mode: runtime.ModeTransactional, MaxStoredMetadata: 1 << 20})"},
 		},
 		"existing server with bun, whose handlers use the pool": {
 			files: files{"go.mod": goMod + "\nrequire " + bunModule + " v1.2.18\n", "app.go": program},
-			want:  files{next: "bunguard.New(ctx, db, runtime.Config{})"},
+			want:  files{next: "bunguard.New(ctx, db, runtime.Config{MaxStoredMetadata: 1 << 20})"},
 		},
 		"bun only in a dependency": {
 			files: files{"go.mod": goMod + "\nrequire " + bunModule + " v1.2.18 // indirect\n", "app.go": program}, generate: true,
-			want: files{next: "sqlguard.Open("},
+			want: files{next: `sqlguard.Open(ctx, "sqlite:keys.db", runtime.Config{MaxStoredMetadata: 1 << 20})`},
 		},
 		"existing server whose keys are in a file": {
 			files: files{"go.mod": goMod, "app.go": program},

@@ -20,6 +20,8 @@ type templateData struct {
 	Server *serverType
 	// Adapter is the runtime's package for Echo, or "" for net/http.
 	Adapter string
+	// IsIceberg is true if the spec is Iceberg's or extends it.
+	IsIceberg bool
 	// Methods are the entries of the API method.
 	Methods []method
 	// Stub is the method that method.go.tmpl declares.
@@ -45,6 +47,7 @@ func (c *Change) newTemplateData() templateData {
 		names:   c.target.names,
 	}
 	for _, op := range c.api.operations {
+		data.IsIceberg = data.IsIceberg || op.Guidance != nil
 		data.HasKeys = data.HasKeys || op.Idempotent
 		data.HasUnreachablePaths = data.HasUnreachablePaths || strings.ContainsAny(op.Path, "?#")
 		if op.HasBuiltIn {
