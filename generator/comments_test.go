@@ -4,6 +4,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -174,6 +175,46 @@ func TestDocComments(t *testing.T) {
 				t.Errorf("generated code contains the spec's prose %q, want none", survivors)
 			}
 		})
+	}
+}
+
+func TestRequiredReadOnlyComments(t *testing.T) {
+	t.Parallel()
+	const source = `openapi: 3.1.0
+info: {title: Orders, version: '1'}
+paths:
+  /order:
+    get:
+      responses:
+        200: {description: ok, content: {application/json: {schema: {$ref: '#/components/schemas/Order'}}}}
+components:
+  schemas:
+    Serial: {type: integer, readOnly: true}
+    Order:
+      required: [total, kind, note]
+      properties:
+        total: {type: integer, readOnly: true, default: 1, deprecated: true}
+        kind: {const: order, readOnly: true}
+        note: {type: [string, 'null'], readOnly: true}
+        optional: {type: integer, readOnly: true}
+        lines:
+          type: array
+          items: {required: [line], properties: {line: {$ref: '#/components/schemas/Serial'}}}
+`
+	want := []string{
+		"// A response must set Line. It is required and read-only, and is omitted if nil.",
+		"// A response must set Total. It is required and read-only, and is omitted if nil.",
+	}
+	for _, from := range []generator.DocComments{generator.FromSpec, generator.NoComments} {
+		for _, models := range []int{1, 2} {
+			c := commentsConfig(t, from, "")
+			c.Models = models
+			got := linesWith(generateCode(t, []byte(source), c), "A response must set")
+			slices.Sort(got)
+			if diff := cmp.Diff(want, got); diff != "" {
+				t.Errorf("comments from %s, models %d (-want +got):\n%s", from, models, diff)
+			}
+		}
 	}
 }
 

@@ -19,6 +19,9 @@ import (
 // can't imitate it, because control characters are removed from descriptions and examples.
 const deprecationMark = "\x01"
 
+// readOnlyMark ends the description of a required readOnly field.
+const readOnlyMark = "\x02"
+
 // modelComments writes the doc comments of the models.
 type modelComments struct {
 	summarized bool // as in Options
@@ -83,8 +86,13 @@ func (c modelComments) ofField(f *ast.Field) string {
 		lines = append(lines, strings.TrimPrefix(line.Text, "// "))
 	}
 	text, isDeprecated := strings.CutSuffix(strings.Join(lines, "\n"), "Deprecated: "+deprecationMark)
+	text, _, isReadOnly := strings.Cut(text, readOnlyMark)
 	name := f.Names[0].Name
 	text = describe(name, strings.TrimPrefix(text, name+" "), c.summarized)
+	isFilledIn := strings.Contains(f.Tag.Value, `response:"`) || strings.Contains(f.Tag.Value, `const:"`)
+	if isReadOnly && !isFilledIn {
+		text += "\n\nA response must set " + name + ". It is required and read-only, and is omitted if nil."
+	}
 	return withDeprecation(godoc.FromMarkdown(text), isDeprecated)
 }
 

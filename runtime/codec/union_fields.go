@@ -72,8 +72,9 @@ func UnmarshalWithFields[U any](text []byte, union *json.RawMessage, holder *U) 
 }
 
 // FromWithFields is like From, but also updates the holder's fields for the variant's properties
-// and removes the previous variant's. In a new union, a zero value doesn't overwrite a field that
-// the caller has set.
+// and removes the previous variant's. In a new union, a field that the caller has set survives a
+// variant that leaves it unset only if the variant omits it, or if the field is a plain string,
+// integer, float or boolean. A pointer, list, map, nullable or json.Number is overwritten.
 func FromWithFields[U, T any](holder *U, union *json.RawMessage, value T, tag string, values ...string) error {
 	var text json.RawMessage
 	if err := From(&text, value, tag, values...); err != nil {

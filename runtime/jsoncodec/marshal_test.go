@@ -82,6 +82,7 @@ func TestMarshalNilLists(t *testing.T) {
 		"slices in a map":        {func() any { return map[string][]string{"a": nil, "b": {"c"}} }, `{"a":[],"b":["c"]}`},
 		"structs in a map":       {func() any { return map[string]model{"a": {}} }, `{"a":` + emptyModel + `}`},
 		"pointers in a map":      {func() any { return map[string]*[]string{"a": nil, "b": new([]string)} }, `{"a":null,"b":[]}`},
+		"unset nullable":         {func() any { return nullable.Nullable[int]{} }, `null`},
 		"null":                   {func() any { return nullable.NewNullNullable[[]string]() }, `null`},
 		"slice in a nullable":    {func() any { return nullable.NewNullableWithValue[[]string](nil) }, `[]`},
 		"interface":              {func() any { return map[string]any{"a": []string(nil)} }, `{"a":null}`},

@@ -1623,7 +1623,9 @@ type SortField struct {
 
 // SortOrder defines the order of rows within data files.
 type SortOrder struct {
-	Fields               []SortField                `json:"fields"`
+	Fields []SortField `json:"fields"`
+
+	// A response must set OrderID. It is required and read-only, and is omitted if nil.
 	OrderID              *int64                     `json:"order-id,omitempty"`
 	AdditionalProperties map[string]json.RawMessage `json:"-" models:"2"`
 }

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/oapi-codegen/nullable"
+
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/codec"
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
@@ -78,6 +80,48 @@ func TestConstantsAndDefaults(t *testing.T) {
 	wantJSON(t, nil, []any{o.GetExact(), o.GetLabel(), o.GetSizes(), o.GetRate(), o}, `[true,"none",[1,2],0.5,{}]`)
 	o = parse[Options](t, `{"exact":false,"sizes":[]}`)
 	wantJSON(t, nil, []any{o.GetExact(), o.GetSizes()}, `[false,[]]`)
+}
+
+// wantResponse checks the response of a function that returns loan.
+func wantResponse(t *testing.T, loan Loan, want string) {
+	t.Helper()
+	w, r := httptest.NewRecorder(), httptest.NewRequest("POST", "/loans", strings.NewReader("{}"))
+	r.Header.Set("Content-Type", "application/json")
+	Handler(API{Lend: func(context.Context, LendInput) (*Loan, error) { return &loan, nil }}, nil).ServeHTTP(w, r)
+	wantJSON(t, nil, json.RawMessage(w.Body.Bytes()), want)
+}
+
+func TestUnsetNullableIsNull(t *testing.T) {
+	notice := Notice{
+		All: []nullable.Nullable[string]{nil}, By: map[string]Due{"a": {}},
+		AdditionalProperties: map[string]*int64{"x": nil},
+	}
+	if err := notice.Either.FromDue(Due{}); err != nil {
+		t.Fatal(err)
+	}
+	const want = `{"all":[null],"by":{"a":{"days":null}},"days":null,"either":{"days":null},"inline":null,"x":null}`
+	wantResponse(t, Loan{Notice: &notice}, `{"notice":`+want+`}`)
+	text, err := json.Marshal(notice)
+	wantJSON(t, err, json.RawMessage(text), want)
+}
+
+func TestUnsetReadOnlyIsOnlyInResponses(t *testing.T) {
+	text, err := json.Marshal(Loan{Shelf: &Shelf{}})
+	wantJSON(t, err, json.RawMessage(text), `{"shelf":{}}`)
+	var either Either
+	wantJSON(t, either.FromShelf(Shelf{}), either, `{}`)
+
+	want := `{"shelf":{"keeper":null}}`
+	if _, isPointer := any(Shelf{}.Titles).(*Books); !isPointer {
+		want = `{"shelf":{"keeper":null,"labels":{},"titles":[]}}`
+	}
+	wantResponse(t, Loan{Shelf: &Shelf{}}, want)
+	wantResponse(t, parse[Loan](t, `{"shelf":{}}`), want)
+}
+
+func TestUnsetVariantFieldsOverwriteTheHolder(t *testing.T) {
+	slip := Slip{Copies: 2, Days: nullable.NewNullableWithValue[int64](3), Marks: []string{"a"}, Name: "n", Rate: "1.5"}
+	wantJSON(t, slip.FromFullSlip(FullSlip{}), slip, `{"copies":2,"days":null,"marks":[],"name":"n","rate":0}`)
 }
 
 func TestWriteOnlyIsNotSent(t *testing.T) {

@@ -23,6 +23,9 @@ components:
         event: {$ref: "#/components/schemas/Event"}
         named: {$ref: "#/components/schemas/Named"}
         receipt: {$ref: "#/components/schemas/Receipt"}
+        notice: {$ref: "#/components/schemas/Notice"}
+        shelf: {$ref: "#/components/schemas/Shelf"}
+        slip: {$ref: "#/components/schemas/Slip"}
         options: {$ref: "#/components/schemas/Options"}
         readers: {type: array, items: {$ref: "#/components/schemas/Reader"}}
         logins: {additionalProperties: {oneOf: [{$ref: "#/components/schemas/Reader"}, {$ref: "#/components/schemas/Board"}]}}
@@ -73,3 +76,29 @@ components:
         wrong: {type: integer, default: many}
     Reader: {required: [card], properties: {card: {type: string}, pin: {type: string, writeOnly: true}, parent: {$ref: "#/components/schemas/Reader"}}}
     Board: {required: [wall], properties: {wall: {type: string}, pin: {type: string}}}
+    Due: {required: [days], properties: {days: {type: [integer, "null"]}}}
+    Notice:
+      allOf: [{$ref: "#/components/schemas/Due"}]
+      required: [all, by, either, inline]
+      properties:
+        all: {type: array, items: {type: [string, "null"]}}
+        by: {type: object, additionalProperties: {$ref: "#/components/schemas/Due"}}
+        either: {$ref: "#/components/schemas/Either"}
+        inline: {type: [object, "null"], required: [name], properties: {name: {type: string}}}
+      additionalProperties: {type: [integer, "null"]}
+    Either: {oneOf: [{$ref: "#/components/schemas/Due"}, {$ref: "#/components/schemas/Shelf"}]}
+    Shelf:
+      required: [id, keeper, labels, titles]
+      properties:
+        id: {type: integer, readOnly: true}
+        keeper: {type: [string, "null"], readOnly: true}
+        labels: {type: object, additionalProperties: {type: string}, readOnly: true}
+        titles: {allOf: [{$ref: "#/components/schemas/Books"}], readOnly: true}
+        spare: {type: [string, "null"], readOnly: true}
+    Slip:
+      required: [copies, days, marks, name, rate]
+      properties: {copies: {type: integer}, days: {type: [integer, "null"]}, marks: {type: array, items: {type: string}}, name: {type: string}, rate: {type: number}}
+      anyOf: [{$ref: "#/components/schemas/FullSlip"}, {$ref: "#/components/schemas/Board"}]
+    FullSlip:
+      required: [copies, days, marks, name, rate]
+      properties: {copies: {type: integer}, days: {type: [integer, "null"]}, marks: {type: array, items: {type: string}}, name: {type: string}, rate: {type: number}}

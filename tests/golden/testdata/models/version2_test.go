@@ -25,6 +25,13 @@ func TestUnknownMembersSurviveAChange(t *testing.T) {
 	wantJSON(t, err, json.RawMessage(text), `{"readers":[{"card":"b","Card":1e400},{"x":null},{"card":"c"}],"y":[1]}`)
 }
 
+func TestAbsentRequiredPropertyStaysAbsent(t *testing.T) {
+	loan := parse[Loan](t, `{"readers":[{}]}`)
+	wantResponse(t, loan, `{"readers":[{}]}`)
+	delete(loan.Readers[0].AdditionalProperties, "card")
+	wantResponse(t, loan, `{"readers":[{"card":""}]}`)
+}
+
 func TestUnknownMemberHidesNoError(t *testing.T) {
 	reader := parse[Reader](t, `{"card":"a","z":[1, 2]}`)
 	reader.AdditionalProperties["broken"] = json.RawMessage("{")
