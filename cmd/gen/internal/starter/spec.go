@@ -93,6 +93,7 @@ func (p *Project) addConfiguredSpec(source, target string) error {
 	isCopy := filepath.Dir(target) == p.dir && strings.ReplaceAll(filepath.Base(target), "onceberg-", "") == specFile
 	// Another API may get its keys from the also and header settings. The generator warns if not.
 	servesOtherAPI := !p.writesServer && isOtherAPI(source, text) && (!hasTarget || isOtherAPI(target, current))
+	p.isOtherAPI = servesOtherAPI || (!asksForOtherSpec && isOtherAPI(target, current))
 	switch {
 	case hasTarget && !asksForOtherSpec && p.writesServer && isOtherAPI(target, current):
 		return notIcebergError(target)

@@ -39,6 +39,7 @@ func TestPlan(t *testing.T) {
 		block := manual.CodeBlock.FindStringSubmatch(manual.Between(t, page, "\n### "+router+"\n", "\n#"))
 		return strings.ReplaceAll(block[2], "\n", "\n\t")
 	}
+	const otherSpec = "openapi: 3.0.3\ninfo: {title: Shop, version: '1'}\npaths: {/a: {post: {responses: {'204': {description: done}}}}}"
 	for name, test := range map[string]struct {
 		files     files
 		dir, spec string
@@ -127,6 +128,15 @@ func TestPlan(t *testing.T) {
 		"bun only in a dependency": {
 			files: files{"go.mod": goMod + "\nrequire " + bunModule + " v1.2.18 // indirect\n", "app.go": program}, generate: true,
 			want: files{next: `sqlguard.Open(ctx, "sqlite:keys.db", runtime.Config{MaxStoredMetadata: 1 << 20})`},
+		},
+		"existing server with another API": {
+			files: files{"go.mod": goMod, "app.go": program, "api.yaml": otherSpec},
+			spec:  "api.yaml",
+			want:  files{next: `"sqlite:keys.db", runtime.Config{})`},
+		},
+		"existing server with another API and its configuration": {
+			files: files{"go.mod": goMod, "app.go": program, "api.yaml": otherSpec, "onceberg.yaml": "spec: api.yaml"}, generate: true,
+			want: files{next: `"sqlite:keys.db", runtime.Config{})`},
 		},
 		"existing server whose keys are in a file": {
 			files: files{"go.mod": goMod, "app.go": program},
