@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -14,34 +15,51 @@ import (
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
-// BenchmarkStoredMetadata measures what the metadata in a record costs for each commit. Each round sends one commit to this
-// checkout and one to release 0.7, whose records have no metadata. docs/server/performance.md has the results.
+// BenchmarkStoredMetadata measures what the metadata in a record costs for each commit. Small tables
+// are compared with release 0.7, whose records have no metadata, and large tables with the default
+// limit. docs/server/performance.md has the results.
 func BenchmarkStoredMetadata(b *testing.B) {
-	baseline := releaseOf(b, "01f9ed2d")
 	for _, kind := range []string{"sqlite", "postgres"} {
 		for _, snapshots := range []int{1, 20, 60, 100} {
 			b.Run(fmt.Sprintf("%s/%d-snapshots", kind, snapshots), func(b *testing.B) {
-				tables := []measuredTable{newMeasuredTable(b, baseline, kind, snapshots), newMeasuredTable(b, current, kind, snapshots)}
-				var ratios []float64
-				var last [2]exchange
-				for b.Loop() {
-					var seconds [2]float64
-					for _, i := range rand.Perm(len(tables)) {
-						start := time.Now()
-						last[i] = tables[i].commit(b, fmt.Sprintf(`{"action":"set-properties","updates":{"n":"%d"}}`, len(ratios)))
-						seconds[i] = time.Since(start).Seconds()
-					}
-					ratios = append(ratios, seconds[1]/seconds[0])
-				}
-
-				slices.Sort(ratios)
-				b.ReportMetric(0, "ns/op") // hides the duration of a round
-				b.ReportMetric(ratios[len(ratios)/2], "time/before")
-				b.ReportMetric(float64(len(last[1].Response)), "response-bytes")
-				b.ReportMetric(float64(tables[1].summarySize(b, last[1].Key)-tables[0].summarySize(b, last[0].Key)), "added-bytes")
+				baseline := releaseOf(b, "01f9ed2d")
+				compareCommits(b, newMeasuredTable(b, baseline, kind, snapshots), newMeasuredTable(b, current, kind, snapshots))
+			})
+		}
+		for _, snapshots := range []int{465, 2330} { // about 200 kB and 1 MB
+			b.Run(fmt.Sprintf("%s/raised-limit-%d-snapshots", kind, snapshots), func(b *testing.B) {
+				raised := newMeasuredTable(b, current, kind, snapshots, "--idempotency.max-stored-metadata=2MiB")
+				compareCommits(b, newMeasuredTable(b, current, kind, snapshots), raised)
 			})
 		}
 	}
+}
+
+// compareCommits sends one commit to each table in every round, and reports how much more the
+// commits to after cost.
+func compareCommits(b *testing.B, before, after measuredTable) {
+	tables := []measuredTable{before, after}
+	startBefore, startAfter := before.cpuSeconds(b), after.cpuSeconds(b)
+	var ratios []float64
+	var last [2]exchange
+	for b.Loop() {
+		var seconds [2]float64
+		for _, i := range rand.Perm(len(tables)) {
+			start := time.Now()
+			last[i] = tables[i].commit(b, fmt.Sprintf(`{"action":"set-properties","updates":{"n":"%d"}}`, len(ratios)))
+			seconds[i] = time.Since(start).Seconds()
+		}
+		ratios = append(ratios, seconds[1]/seconds[0])
+	}
+	cpuBefore, cpuAfter := before.cpuSeconds(b)-startBefore, after.cpuSeconds(b)-startAfter
+
+	slices.Sort(ratios)
+	b.ReportMetric(0, "ns/op") // hides the duration of a round
+	b.ReportMetric(ratios[len(ratios)/2], "time/before")
+	b.ReportMetric(cpuAfter/cpuBefore, "cpu/before")
+	b.ReportMetric((cpuAfter-cpuBefore)*1000/float64(len(ratios)), "added-cpu-ms")
+	b.ReportMetric(float64(len(last[1].Response)), "response-bytes")
+	b.ReportMetric(float64(after.summarySize(b, last[1].Key)-before.summarySize(b, last[0].Key)), "added-bytes")
 }
 
 // measuredTable is a table on a server of its own.
@@ -49,23 +67,36 @@ type measuredTable struct{ url, dsn string }
 
 // newMeasuredTable creates a table whose snapshots have random IDs and file names, so that they
 // compress as poorly as a real engine's.
-func newMeasuredTable(b *testing.B, r release, kind string, snapshots int) measuredTable {
+func newMeasuredTable(b *testing.B, r release, kind string, snapshots int, flags ...string) measuredTable {
 	m := measuredTable{dsn: newDatabase(b, kind)}
-	m.url = serve(b, r.binary("server"), append(serverFlags(b, m.dsn, b.TempDir()), "--log.level=error")...)
+	m.url = serve(b, r.binary("server"), slices.Concat(serverFlags(b, m.dsn, b.TempDir()), flags, []string{"--log.level=error"})...)
 	send(b, m.url, exchange{Request: "POST /v1/namespaces", Body: `{"namespace":["n"]}`})
 	send(b, m.url, exchange{
 		Request: "POST /v1/namespaces/n/tables", // a short log keeps the metadata size constant
 		Body:    `{"name":"t","properties":{"write.metadata.previous-versions-max":"1"},` + schema + `}`,
 	})
+	var appends []string
 	for i := range snapshots {
-		m.commit(b, fmt.Sprintf(`{"action":"add-snapshot","snapshot":{"snapshot-id":%[1]d,"sequence-number":%d,"timestamp-ms":%d,`+
+		appends = append(appends, fmt.Sprintf(`{"action":"add-snapshot","snapshot":{"snapshot-id":%[1]d,"sequence-number":%d,"timestamp-ms":%d,`+
 			`"manifest-list":"s3://lake/warehouse/n/t/metadata/snap-%[1]d-1-%[4]s.avro","summary":{"operation":"append",`+
 			`"added-data-files":"1","added-records":"%d","added-files-size":"%d","total-data-files":"%[2]d",`+
 			`"total-delete-files":"0","total-position-deletes":"0","total-equality-deletes":"0"}}},`+
 			`{"action":"set-snapshot-ref","ref-name":"main","type":"branch","snapshot-id":%[1]d}`,
 			rand.Int64(), i+1, time.Now().UnixMilli(), uuid.New(), rand.N(1<<20), rand.N(1<<30)))
 	}
+	for batch := range slices.Chunk(appends, 100) {
+		m.commit(b, strings.Join(batch, ","))
+	}
 	return m
+}
+
+// cpuSeconds returns the CPU time that the server has used.
+func (m measuredTable) cpuSeconds(b *testing.B) (seconds float64) {
+	metrics := send(b, m.url, exchange{Request: "GET /metrics"})
+	_, value, _ := strings.Cut(string(metrics.Response), "\nprocess_cpu_seconds_total ")
+	_, err := fmt.Sscan(value, &seconds)
+	check(b, err)
+	return seconds
 }
 
 func (m measuredTable) commit(b *testing.B, updates string) exchange {
