@@ -99,8 +99,31 @@ func (r *caseRun) newTableWithSnapshots(n int64) *object {
 	o := r.newTableInFormat(cmp.Or(r.format, defaultFormat))
 	for i := range n {
 		o.update(r.prepare(o.appendRequest(i + 1)))
+		r.requireSetup(o, fmt.Sprintf(`{"current-snapshot-id":%d}`, i+1))
 	}
 	return o
+}
+
+// requireSetup makes the case inconclusive unless o's metadata matches the pattern. It reloads o
+// before giving up, because the setup commit's response may be all that is wrong.
+func (r *caseRun) requireSetup(o *object, pattern string) {
+	if pattern == "" || findMismatch("", parse(pattern), o.metadata) == nil {
+		return
+	}
+	loaded := o.update(r.prepare(rest.Get(o.path())))
+	if d := findMismatch("", parse(pattern), loaded); d != nil {
+		r.end(fmt.Errorf("setup failed: a commit succeeded, but was not applied: %s", d))
+	}
+}
+
+// checkChanged returns an error that makes a case inconclusive if text relies on the ${first:NAME}
+// of a field that still has that value.
+func (o *object) checkChanged(text string) error {
+	current := strings.ReplaceAll(text, "${first:", "${")
+	if current == text || o.expand(current) != o.expand(text) {
+		return nil
+	}
+	return fmt.Errorf("setup failed: a commit succeeded, but did not change the ID in %s", o.expand(text))
 }
 
 // covering marks the case as the test for the named update or requirement type.
@@ -126,8 +149,9 @@ type commitCase struct {
 	snapshots int64
 	// firstFormat, if set, is the first format version that the rule applies to.
 	firstFormat int
-	// before holds the updates of an optional setup commit.
-	before string
+	// before holds the updates of an optional setup commit. needs is a pattern for the effect of
+	// that commit that the case depends on, unless gone or a ${first:NAME} already expresses it.
+	before, needs string
 
 	requirements, updates string
 
@@ -178,6 +202,7 @@ func (c commitCase) prepare(r *caseRun, k rest.Kind) (o *object) {
 	default:
 		o.update(r.prepare(q))
 	}
+	r.requireSetup(o, o.expand(c.needs))
 	return o
 }
 
@@ -196,13 +221,15 @@ func (c commitCase) run(r *caseRun, o *object) {
 		want = lastSequenceNumber.ReplaceAllString(want, "")
 	}
 	contains := func(pattern string) bool { return findMismatch("", parse(pattern), o.metadata) == nil }
+	if gone != "" && !contains(gone) {
+		r.end(runner.Repeatsf("needs metadata with %s, which the server did not keep", gone))
+	}
+	r.end(o.checkChanged(c.requirements + c.updates))
 	switch {
 	case c.isInvalid():
 		r.expectInvalidRejected(q, o)
 	case c.rejection != nil:
 		r.expectRejected(q, *c.rejection, o)
-	case gone != "" && !contains(gone):
-		r.end(runner.Repeatsf("needs metadata with %s, which the server did not keep", gone))
 	default:
 		before, got := o.response, r.sendValid(c.feature, q)
 		r.expectApplied(o, got, want)

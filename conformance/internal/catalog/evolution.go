@@ -71,14 +71,14 @@ var combinedUpdates = []commitCase{
 	},
 	{
 		id: "separate-statistics", title: "removing partition statistics keeps the table statistics", source: "schema RemovePartitionStatisticsUpdate",
-		feature: "partition statistics", snapshots: 1, before: join(setStatistics, setPartitionStatistics),
+		feature: "partition statistics", snapshots: 1, before: join(setStatistics, setPartitionStatistics), needs: `{"statistics":[{"snapshot-id":1}]}`,
 		updates: `{"action":"remove-partition-statistics","snapshot-id":1}`, want: `{"statistics":[` + statistics + `]}`,
 	},
 	// Appends to different branches can both meet their requirements and still have the same
 	// sequence number.
 	{
 		id: "late-sequence-number", title: "a stale sequence number returns 409, so that the client retries", source: tableSpec + "Sequence Numbers",
-		level: quality, feature: otherRefs, snapshots: 1, before: join(addSnapshot(2, 1, 2), setRef("audit", "branch", 2)),
+		level: quality, feature: otherRefs, snapshots: 1, before: join(addSnapshot(2, 1, 2), setRef("audit", "branch", 2)), needs: `{"snapshots":[{"snapshot-id":2}]}`,
 		requirements: assertMain(1), updates: join(addSnapshot(3, 1, 2), setMain(3)), rejection: &commitFailed,
 	},
 	{
@@ -123,6 +123,7 @@ var combinedCases = []definition{
 		for n := range 2 {
 			log = append(log, jsonObject{"metadata-file": o.file})
 			o.update(r.prepare(o.commitRequest("", setNumbered(n))))
+			r.requireSetup(o, fmt.Sprintf(`{"properties":{"conform.%d":"1"}}`, n))
 		}
 		r.expectPattern(runner.WrongDetail, "in the metadata", r.load(o), encode(jsonObject{"metadata-log": log}))
 	}),
@@ -134,6 +135,7 @@ var combinedCases = []definition{
 		if len(rest.AsList(o.update(r.prepare(o.commitRequest("", replaceVersion(-1, sparkSQL))))["versions"])) < 2 {
 			r.skipf("the server kept only one view version")
 		}
+		r.requireSetup(o, hasNewVersion)
 		r.expectApplied(o, r.succeed(o.commitRequest("", `{"action":"set-current-view-version","view-version-id":${first:current-version-id}}`)),
 			`{"current-version":{"representations":[{"sql":"select 1"}]}}`)
 	}),

@@ -266,13 +266,19 @@ var requirementLists = []definition{
 // by a commit that meets them all.
 func (r *caseRun) testRequirements(o *object, all ...requirement) {
 	met := rest.Map(all, func(q requirement) string { return q.met })
+	var untested error // reported last, so that it hides no failure
 	for i, q := range all {
+		if err := o.checkChanged(q.unmet); err != nil {
+			untested = err
+			continue
+		}
 		list := slices.Clone(met)
 		list[i] = q.unmet
 		// Check only the status; other cases test the error type.
 		r.expectRejected(o.commitRequest(join(list...), setProperty), rejection{status: commitFailed.status}, o)
 	}
 	r.expectApplied(o, r.succeed(o.commitRequest(join(met...), setProperty)), hasProperty)
+	r.end(untested)
 }
 
 const setFilter = `{"type":"or","left":{"type":"in","term":"id","values":[3,1,2]},"right":{"type":"not-in","term":"text","values":["a","b","c"]}}`

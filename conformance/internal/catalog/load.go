@@ -49,7 +49,8 @@ var loadCases = []definition{
 	newCase("loadTable/etag-after-commit", must, "response 304", "a load with an ETag from before a commit returns the new metadata", func(r *caseRun) {
 		o := r.newObject(rest.Tables)
 		q := r.conditional(rest.Get(o.path()), rest.Get(o.path()))
-		r.prepare(o.commitRequest("", setProperty))
+		o.update(r.prepare(o.commitRequest("", setProperty)))
+		r.requireSetup(o, hasProperty)
 		r.expectContent("in the metadata", o.update(r.succeed(q)), hasProperty)
 	}),
 	newCase("loadTable/etag-after-drop", must, "parameter etag", "the ETag of a dropped table does not match a new table", func(r *caseRun) {

@@ -86,7 +86,8 @@ var snapshotUpdates = []commitCase{
 	},
 	{
 		id: "invalid-row-ids", title: "a snapshot that reuses row IDs is rejected", source: tableSpec + "Row Lineage", format: 3,
-		before: join(addSnapshot(1, 0, 1, firstTenRows), setMain(1)), updates: join(addSnapshot(2, 1, 2, firstTenRows), setMain(2)),
+		before: join(addSnapshot(1, 0, 1, firstTenRows), setMain(1)), needs: `{"snapshots":[{"first-row-id":0}]}`,
+		updates: join(addSnapshot(2, 1, 2, firstTenRows), setMain(2)),
 	},
 }
 

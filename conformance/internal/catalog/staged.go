@@ -29,6 +29,7 @@ var stagedCases = []definition{
 	newCase("updateTable/assert-create-unmet", must, "schema AssertCreate", "a staged table's commit returns 409 if the table exists", func(r *caseRun) {
 		o := r.stage(r.newName(rest.Tables))
 		r.tryFeature("creating a table with the name of a staged one", o.createRequest(""))
+		r.prepare(rest.Get(o.path())) // the requirement is met unless the table was created
 		r.expectRejected(o.stagedCommit(""), rejection{http.StatusConflict, slices.Concat(commitFailed.types, alreadyExists.types), should}, o)
 	}).covering("assert-create"),
 	newCase("updateTable/assign-uuid", must, "schema AssignUUIDUpdate", "a staged table gets the UUID that its commit assigns", func(r *caseRun) {

@@ -31,7 +31,8 @@ func updateCases() []definition {
 			newCase(operation+"/metadata-location", must, "response 200", "a commit changes the metadata location", func(r *caseRun) {
 				o := r.newObject(k)
 				before := o.file
-				if o.update(r.prepare(o.commitRequest("", setProperty))); o.file == before {
+				o.update(r.prepare(o.commitRequest("", setProperty)))
+				if r.requireSetup(o, hasProperty); o.file == before {
 					r.failf("the metadata changed, but metadata-location was still %q", before)
 				}
 			}))
@@ -50,7 +51,7 @@ func commonUpdates(unknownLevel runner.Level) []commitCase {
 		},
 		{
 			covers: "remove-properties", title: "remove-properties removes only the named properties", source: "schema RemovePropertiesUpdate",
-			before: setProperty, updates: `{"action":"remove-properties","removals":["conform.old"]}`,
+			before: setProperty, needs: hasProperty, updates: `{"action":"remove-properties","removals":["conform.old"]}`,
 			want: `{"properties":{"conform.old":null,"conform.new":"1"}}`,
 		},
 		{
@@ -143,7 +144,8 @@ var layoutUpdates = []commitCase{
 	},
 	{
 		id: "add-spec-reused-field", covers: "add-spec", title: "a partition field without an ID gets the ID of an equivalent field", source: partitioningSource,
-		firstFormat: 2, before: evolveSpec, updates: join(`{"action":"add-spec","spec":{"spec-id":2,"fields":[`+
+		firstFormat: 2, before: evolveSpec, needs: `{"partition-specs":[{"fields":[{"field-id":1000}]}]}`,
+		updates: join(`{"action":"add-spec","spec":{"spec-id":2,"fields":[`+
 			`{"source-id":1,"name":"part","transform":"bucket[16]"},{"source-id":2,"name":"text","transform":"identity"}]}}`, useLastSpec),
 		want: `{"default-spec":{"fields":[{"field-id":1000,"source-id":1},{"source-id":2}]}}`,
 	},

@@ -172,7 +172,7 @@ func prepareEmptyCommit(r *caseRun) *preparedRequest {
 	hasOneColumn := map[string]any{"type": "assert-last-assigned-field-id", "last-assigned-field-id": 1}
 	return &preparedRequest{
 		mutation: r.newCommit(table, table.commitBody([]any{}, hasOneColumn)),
-		undo:     r.newSender(r.newCommit(table, table.commitBody(addSecondColumn)).request),
+		undo:     r.newColumnAdder(table),
 	}
 }
 

@@ -1,6 +1,9 @@
 package keys
 
 import (
+	"cmp"
+	"errors"
+	"fmt"
 	"maps"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
@@ -33,6 +36,17 @@ var (
 	addSecondColumn   = []any{map[string]any{"action": "add-schema", "schema": rest.Schema(1, rest.Column(1, "id"), rest.Column(2, "second")), "last-column-id": 2}}
 )
 
+// newColumnAdder returns a function that commits addSecondColumn. The case is inconclusive if the
+// server ignores that update, because a second execution would then look like a replay.
+func (r *caseRun) newColumnAdder(table object) func() {
+	return func() {
+		got := r.SendOrSetError(r.newCommit(table, table.commitBody(addSecondColumn)).request)
+		if fmt.Sprint(got.Value("metadata", "last-column-id")) == "1" {
+			r.Err = cmp.Or(r.Err, errors.New("setup failed: a commit succeeded, but did not add its column"))
+		}
+	}
+}
+
 func prepareUpdateTable(r *caseRun) *preparedRequest {
 	table := r.createObject(rest.Tables, r.CreateNamespace(nil), "changed")
 	return &preparedRequest{
@@ -44,8 +58,7 @@ func prepareUpdateTable(r *caseRun) *preparedRequest {
 			return r.newCommit(other, other.commitBody(setPropertySteps("4", "5")))
 		},
 		rejected: func() (mutation, func()) {
-			return r.newCommit(table, table.commitBody(setPropertySteps("4", "5"), needsSecondColumn)),
-				r.newSender(r.newCommit(table, table.commitBody(addSecondColumn)).request)
+			return r.newCommit(table, table.commitBody(setPropertySteps("4", "5"), needsSecondColumn)), r.newColumnAdder(table)
 		},
 	}
 }
@@ -70,7 +83,7 @@ func prepareCommitTransaction(r *caseRun) *preparedRequest {
 		undo:      r.newSender(commit(setPropertySteps("0")).request),
 		otherBody: func() mutation { return commit(setPropertySteps("4", "6")) },
 		rejected: func() (mutation, func()) {
-			return commit(setPropertySteps("4", "5"), needsSecondColumn), r.newSender(r.newCommit(two, two.commitBody(addSecondColumn)).request)
+			return commit(setPropertySteps("4", "5"), needsSecondColumn), r.newColumnAdder(two)
 		},
 	}
 }

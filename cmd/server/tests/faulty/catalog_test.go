@@ -101,6 +101,62 @@ func TestCatalogFaults(t *testing.T) {
 	expectNoHiddenFinding(t, reports...)
 }
 
+// A case proves nothing if the server ignored its setup, but still fails for a requirement that the
+// server ignores too.
+func TestIgnoredSetup(t *testing.T) {
+	t.Parallel()
+	catalog := newFullCatalog(t)
+	for _, test := range []struct {
+		ignored []any
+		cases   string
+		want    conformance.Status
+	}{
+		{[]any{"add-schema", "set-current-schema"}, "updateTable/assert-last-assigned-field-id-unmet", conformance.Inconclusive},
+		{[]any{"set-current-schema"}, "updateTable/assert-current-schema-id-unmet updateTable/set-current-schema-back", conformance.Inconclusive},
+		{[]any{"add-spec", "set-default-spec"}, "updateTable/assert-last-assigned-partition-id-unmet updateTable/add-spec-reused-field", conformance.Inconclusive},
+		{[]any{"set-default-spec"}, "updateTable/assert-default-spec-id-unmet updateTable/several-requirements", conformance.Inconclusive},
+		{[]any{"set-default-sort-order"}, "updateTable/v1-assert-default-sort-order-id-unmet", conformance.Inconclusive},
+		{[]any{"set-snapshot-ref"}, "updateTable/assert-ref-null-unmet updateTable/race-appends", conformance.Inconclusive},
+		{[]any{"add-snapshot", "set-snapshot-ref"}, "updateTable/invalid-snapshot-id updateTable/invalid-row-ids", conformance.Inconclusive},
+		{[]any{"set-statistics"}, "updateTable/separate-statistics", conformance.Inconclusive},
+		{[]any{"set-current-view-version"}, "replaceView/old-version", conformance.Inconclusive},
+		{
+			[]any{"set-properties"},
+			"updateTable/remove-properties replaceView/metadata-location updateTable/metadata-log loadTable/etag-after-commit",
+			conformance.Inconclusive,
+		},
+		{[]any{"set-default-spec"}, "updateTable/assert-last-assigned-partition-id-unmet", conformance.Pass},
+		{
+			[]any{"set-default-spec", "assert-default-sort-order-id"},
+			"updateTable/assert-default-sort-order-id-unmet updateTable/several-requirements",
+			conformance.Fail,
+		},
+	} {
+		url := startCatalog(t, catalog, ignore(test.ignored...))
+		for name := range strings.FieldsSeq(test.cases) {
+			r := runCatalog(t, url, conformance.Options{Only: []string{name}, Keep: true}).Results[0]
+			if r.Status != test.want {
+				t.Errorf("if the server ignores %s, %s is %s, want %s: %s", test.ignored, name, r.Status, test.want, r.Finding)
+			}
+		}
+	}
+}
+
+// A stale commit that stays stale is rejected again whether or not the server stored its response.
+func TestIgnoredSetupOfRefusal(t *testing.T) {
+	t.Parallel()
+	url := startCatalog(t, newGuard(newCatalog(t, t.TempDir())), ignore("add-schema"))
+	for _, name := range []string{"updateTable/refusal", "commitTransaction/refusal"} {
+		report, err := conformance.Run(t.Context(), conformance.Target{URL: url, Token: Token}, conformance.Options{Only: []string{name}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if r := report.Results[0]; r.Status != conformance.Inconclusive || !strings.Contains(r.Finding, "did not add its column") {
+			t.Errorf("%s is %s, want inconclusive because of its setup: %s", name, r.Status, r.Finding)
+		}
+	}
+}
+
 // minimalCatalog lacks the spec's optional features, and uses the alternative error formats that
 // the spec allows.
 var minimalCatalog = firstOf(
