@@ -125,8 +125,9 @@ func (p *starterProject) patchReadiness() {
 	p.Follow(p.upgradeSteps("### Patch a 0.9 server", "\n### "))
 
 	// Ignore comments, the import path of the generated package, the edits of protectWithTasks, and
-	// the cap on -limits.work, which is too minor for a patch.
-	ignored := regexp.MustCompile(`(?m)^\t*(//.*|".*/catalog"|readTokens\(\)|config.Authorize = authorize|\*maxWork = min.*|)\n`)
+	// what needs no patch: the cap on -limits.work, MaxStoredMetadata and the database's name.
+	ignored := regexp.MustCompile(`(?m)^\t*(//.*|".*/catalog"|readTokens\(\)|config.Authorize = authorize|` +
+		`\*maxWork = min.*|config.MaxStoredMetadata = .*|".*/sqlstore"|.*"Using database".*|)\n`)
 	for _, file := range []string{"commit.go", "create.go", "main.go", "server.go", "tables.go", "views.go"} {
 		got := manual.Read(p.t, p.Folder, file)
 		want := manual.Read(p.t, current.source, "examples/catalog/"+file)
