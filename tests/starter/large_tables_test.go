@@ -3,7 +3,7 @@ package starter
 import (
 	"bytes"
 	"io"
-	"log"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -31,7 +31,7 @@ func TestKeysWithOrdinaryTables(t *testing.T) {
 	properties := regexp.MustCompile(`"properties"\s*:\s*\{\s*"`)
 	padding := []byte(`"properties":{"padding":"` + strings.Repeat("x", 200_000) + `","`)
 	var padded atomic.Int64
-	quiet := log.New(io.Discard, "", 0) // some cases disconnect on purpose
+	quiet := slog.NewLogLogger(slog.DiscardHandler, slog.LevelError) // some cases disconnect on purpose
 	proxy := httptest.NewServer(&httputil.ReverseProxy{ErrorLog: quiet, Rewrite: func(r *httputil.ProxyRequest) {
 		r.SetURL(starter)
 		if r.In.Method != http.MethodPost || !creation.MatchString(r.In.URL.Path) {
