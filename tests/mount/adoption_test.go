@@ -9,9 +9,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/uuid"
 	echo4 "github.com/labstack/echo/v4"
 	echo5 "github.com/labstack/echo/v5"
 
+	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/codec"
 	"github.com/onceberg/onceberg/runtime/echov4"
@@ -191,6 +193,36 @@ func TestOwnGETAuthorizesReplay(t *testing.T) {
 			}
 			if (subrequests == 0) != (servedBy == "function") {
 				t.Errorf("%s: %d subrequests passed through the middleware", servedBy, subrequests)
+			}
+		}
+	})
+}
+
+// Middleware has already accepted the retry, so its rejection of the subrequest proves nothing.
+func TestOwnLoadBehindSingleUseTokens(t *testing.T) {
+	forEach(t, mounts, func(t *testing.T, v version) {
+		for _, refusal := range []int{http.StatusUnauthorized, http.StatusTooManyRequests} {
+			s := newShop(v, func(next http.Handler) http.Handler {
+				return signIn(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+					if runtime.IsGuardRequest(r.Context()) {
+						w.WriteHeader(refusal)
+						return
+					}
+					next.ServeHTTP(w, r)
+				}))
+			})
+			guard, _ := newGuard(t)
+			s.own("GET", "/v1/namespaces/:n", sends(new(200)))
+			s.mount(generated.Routes(generated.API{
+				CreateNamespace: func(context.Context, generated.CreateNamespaceInput) (*generated.CreateNamespaceResponse, error) {
+					return &generated.CreateNamespaceResponse{Namespace: []string{"a"}}, nil
+				},
+			}, guard))
+			key := uuid.Must(uuid.NewV7()).String()
+			for attempt := range 2 {
+				if got := v.send(s, `POST /v1/namespaces {"namespace":["a"]}`, "Authorization", "ann", "Idempotency-Key", key); got.Code != 200 {
+					t.Errorf("subrequests get %d: attempt %d got %d %s, want 200", refusal, attempt, got.Code, got.Body)
+				}
 			}
 		}
 	})
