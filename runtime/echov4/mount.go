@@ -108,12 +108,12 @@ func mountOn(e *echo.Echo, group routeAdder, routes []codec.Route, middlewares [
 		prepend(e, m.layer) // to cover rejections by earlier e.Pre middleware
 		pass := &entry.SecondPass{Router: e}
 		wrapEcho(e, pass, m.Guarded.WrapServer(pass, m.IsShadowed))
-		applicationHook := e.OnAddRouteHandler
-		e.OnAddRouteHandler = func(host string, route echo.Route, handler echo.HandlerFunc, middleware []echo.MiddlewareFunc) {
-			m.NoteRoute(mount.Route{Host: host, Method: route.Method, Path: route.Path})
-			if applicationHook != nil {
-				applicationHook(host, route, handler, middleware)
-			}
+	}
+	applicationHook := e.OnAddRouteHandler
+	e.OnAddRouteHandler = func(host string, route echo.Route, handler echo.HandlerFunc, middleware []echo.MiddlewareFunc) {
+		m.NoteRoute(mount.Route{Host: host, Method: route.Method, Path: route.Path})
+		if applicationHook != nil {
+			applicationHook(host, route, handler, middleware)
 		}
 	}
 	return m

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
@@ -87,8 +88,8 @@ func newShop(v version, middleware func(http.Handler) http.Handler) shop {
 
 type functions map[*runtime.Operation]runtime.Handler
 
-func (f functions) routes(guard *runtime.Guard) []codec.Route {
-	operations := []*runtime.Operation{getOrder, getAddresses, payOrder}
+func (f functions) routes(guard *runtime.Guard, more ...*runtime.Operation) []codec.Route {
+	operations := append([]*runtime.Operation{getOrder, getAddresses, payOrder}, more...)
 	table := codec.NewRouteTable(operations)
 	implemented := []string{}
 	for _, op := range operations {
@@ -140,15 +141,48 @@ func TestOwnRouteWithLongestPathIsKept(t *testing.T) {
 	})
 }
 
+// Echo has one route for both operations, and only the second has a function.
+func TestOwnRouteDoesNotHideJoinedFunction(t *testing.T) {
+	forEach(t, versions[:2], func(t *testing.T, v version) {
+		archive := &runtime.Operation{ID: "archive", Method: "POST", Path: "/plans/{id}:archive", Status: 200}
+		cancel := &runtime.Operation{ID: "cancel", Method: "POST", Path: "/plans/{id}:cancel", Status: 200}
+		guard, _ := newGuard(t)
+		s := newShop(v, signIn)
+		s.own("POST", "/plans/:id", sends(new(203)))
+		s.mount(functions{cancel: sends(new(200))}.routes(guard, archive, cancel))
+		if got := v.send(s, "POST /plans/1:cancel"); got.Code != 200 {
+			t.Errorf("got %d %s, want the function's 200", got.Code, got.Body)
+		}
+	})
+}
+
+// The application guards its own routes with one generated package, and mounts another's handlers.
+func TestMiddlewareFromAnotherPackage(t *testing.T) {
+	forEach(t, versions, func(t *testing.T, v version) {
+		guard, _ := newGuard(t)
+		guarded := runtime.Middleware(guard, []*runtime.Operation{new(*payOrder)})
+		s := newShop(v, func(next http.Handler) http.Handler { return signIn(guarded(next)) })
+		s.mount(functions{payOrder: sends(new(201))}.routes(guard))
+		for _, replayed := range []string{"", "true"} {
+			got := v.send(s, "POST /orders/1/pay", "Authorization", "ann", "Idempotency-Key", "pay-1")
+			if got.Code != 201 || got.Header().Get("Idempotency-Replayed") != replayed {
+				t.Errorf("got %d %v %s, want 201 with Idempotency-Replayed %q", got.Code, got.Header(), got.Body, replayed)
+			}
+		}
+	})
+}
+
 func TestOwnRouteKeepsErrorHandler(t *testing.T) {
 	forEach(t, versions, func(t *testing.T, v version) {
 		for err, want := range map[error]int{errSuspended: 410, runtime.Errorf(404, "", "no such order"): 404} {
-			guard, _ := newGuard(t)
-			s := newShop(v, signIn)
-			s.mount(functions{payOrder: sends(new(201))}.routes(guard))
-			s.own("GET", "/orders/:id", func(http.ResponseWriter, *http.Request) error { return err })
-			if got := v.send(s, "GET /orders/1"); got.Code != want {
-				t.Errorf("error %q: got %d %s, want %d", err, got.Code, got.Body, want)
+			withStore, _ := newGuard(t)
+			for _, guard := range []*runtime.Guard{withStore, nil} {
+				s := newShop(v, signIn)
+				s.mount(functions{payOrder: sends(new(201))}.routes(guard))
+				s.own("GET", "/orders/:id", func(http.ResponseWriter, *http.Request) error { return err })
+				if got := v.send(s, "GET /orders/1"); got.Code != want {
+					t.Errorf("error %q, nil guard = %t: got %d %s, want %d", err, guard == nil, got.Code, got.Body, want)
+				}
 			}
 		}
 	})
@@ -156,7 +190,7 @@ func TestOwnRouteKeepsErrorHandler(t *testing.T) {
 
 func TestOwnGETAuthorizesReplay(t *testing.T) {
 	forEach(t, versions, func(t *testing.T, v version) {
-		for _, servedBy := range []string{"earlier route", "later route", "function"} {
+		for _, servedBy := range []string{"earlier route", "later route", "function", "route instead of the API's"} {
 			subrequests := 0 // that passed through the middleware
 			s := newShop(v, func(next http.Handler) http.Handler {
 				return signIn(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -171,12 +205,14 @@ func TestOwnGETAuthorizesReplay(t *testing.T) {
 			f := functions{payOrder: sends(new(201))}
 			s.own("GET", "/customers/:id/addresses", sends(new(200)))
 			switch servedBy {
-			case "earlier route":
+			case "earlier route", "route instead of the API's":
 				s.own("GET", "/orders/:order", sends(status))
 			case "function":
 				f[getOrder] = sends(status)
 			}
-			s.mount(f.routes(guard))
+			s.mount(slices.DeleteFunc(f.routes(guard), func(route codec.Route) bool {
+				return route.Operation == getOrder && servedBy == "route instead of the API's"
+			}))
 			if servedBy == "later route" {
 				s.own("GET", "/orders/:order", sends(status))
 			}
