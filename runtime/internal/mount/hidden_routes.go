@@ -57,13 +57,10 @@ func templatesOf(routes []codec.Route) (templates []pathtemplate.Route) {
 	return templates
 }
 
-// joinedOperation returns the operation that represents route among the joined routes.
-func joinedOperation(joined []codec.Route, route codec.Route) *runtime.Operation {
-	path := pathtemplate.WithoutNames(codec.JoinRoutes([]codec.Route{route})[0].Path)
-	i := slices.IndexFunc(joined, func(other codec.Route) bool {
-		return other.Operation.Method == route.Operation.Method && pathtemplate.WithoutNames(other.Path) == path
-	})
-	return joined[i].Operation
+// joinedKey identifies the route that serves route's operation after codec.JoinRoutes.
+func joinedKey(route codec.Route) Route {
+	joined := codec.JoinRoutes([]codec.Route{route})[0]
+	return withoutNames(Route{Method: route.Operation.Method, Path: joined.ColonPath()})
 }
 
 // joinWithAliases returns the joined routes, and separately those that only serve other encodings
