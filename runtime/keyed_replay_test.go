@@ -326,7 +326,8 @@ func TestHookReturnsNilPointer(t *testing.T) {
 	type job struct{}
 	for name, test := range map[string]struct {
 		isNullable, isLost bool // Config.Reconcile completes a lost attempt
-		status             int  // chosen by the handler and by Config.Reconcile
+		isAlways202        bool
+		status             int // chosen by the handler and by Config.Reconcile
 		result             *job
 		wantStatus         int
 		wantBody           string
@@ -338,6 +339,9 @@ func TestHookReturnsNilPointer(t *testing.T) {
 		"nullable, another status":   {isNullable: true, status: 201, result: &job{}, wantStatus: 500},
 		"lost, nullable":             {isNullable: true, isLost: true, status: 200, wantStatus: 200, wantBody: "null"},
 		"lost, 202 without a body":   {isLost: true, status: 202, wantStatus: 202},
+		"lost, 204":                  {isLost: true, status: 204, wantStatus: 204},
+		"lost, always 202":           {isLost: true, isAlways202: true, status: 202, wantStatus: 202},
+		"lost, 201 with a body":      {isLost: true, status: 201, wantStatus: 500},
 		"lost, and the lookup fails": {isLost: true, status: 200, wantStatus: 500},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -352,6 +356,9 @@ func TestHookReturnsNilPointer(t *testing.T) {
 				op := &runtime.Operation{
 					ID: "take", Method: http.MethodPost, Path: "/jobs", Status: 200, NullResult: test.isNullable,
 					Idempotent: true, KeyHeader: keyHeader, CheckKey: func(string) error { return nil },
+				}
+				if test.isAlways202 {
+					op.Status, op.EmptyResult = 202, true
 				}
 				server.http = server.guard.Handler(op, op.Path, func(w http.ResponseWriter, r *http.Request) error {
 					if test.isLost {

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"maps"
 	"net/http"
 	"net/textproto"
 	"slices"
@@ -73,6 +74,8 @@ type Operation struct {
 	BodyRequired bool
 	// NullResult is true if the JSON body of the response with Status may be null.
 	NullResult bool
+	// EmptyResult is true if that response is a 202 without a body.
+	EmptyResult bool
 	// ResponseShapes maps each status to a name in Plan.ExactShapes. It is nil unless a response
 	// has a writeOnly property.
 	ResponseShapes map[string]string
@@ -160,6 +163,8 @@ func (b *builder) newOperation(path, method string, item *document.Node) (Operat
 	op.OAuthErrors = b.hasOAuthErrors(node)
 	b.setErrorResponses(&op, node)
 	op.NullResult = b.allowsNullBody(at.To(method, "responses", strconv.Itoa(op.Status)))
+	acceptedBodies := maps.Collect(b.doc.Resolve(node.At("responses", "202")).Get("content").Members())
+	op.EmptyResult = op.Status == http.StatusAccepted && len(acceptedBodies) == 0
 	b.setBody(&op, at.To(method))
 	op.OpaqueRanges = b.opaqueRanges(at.To(method))
 	op.ResponseShapes = b.exact.responseShapes(at.To(method, "responses"))
