@@ -141,17 +141,20 @@ func TestOwnRouteWithLongestPathIsKept(t *testing.T) {
 	})
 }
 
-// Echo has one route for both operations, and only the second has a function.
-func TestOwnRouteDoesNotHideJoinedFunction(t *testing.T) {
+// Echo has one route for both operations, and only the second has a function. Released programs rely
+// on that function being reached if it has the longest path, and on their own route otherwise.
+func TestOwnRouteAndJoinedFunction(t *testing.T) {
 	forEach(t, versions[:2], func(t *testing.T, v version) {
-		archive := &runtime.Operation{ID: "archive", Method: "POST", Path: "/plans/{id}:archive", Status: 200}
-		cancel := &runtime.Operation{ID: "cancel", Method: "POST", Path: "/plans/{id}:cancel", Status: 200}
-		guard, _ := newGuard(t)
-		s := newShop(v, signIn)
-		s.own("POST", "/plans/:id", sends(new(203)))
-		s.mount(functions{cancel: sends(new(200))}.routes(guard, archive, cancel))
-		if got := v.send(s, "POST /plans/1:cancel"); got.Code != 200 {
-			t.Errorf("got %d %s, want the function's 200", got.Code, got.Body)
+		for path, want := range map[string]int{"/plans": 203, "/recurring-subscriptions": 200} {
+			archive := &runtime.Operation{ID: "archive", Method: "POST", Path: path + "/{id}:archive", Status: 200}
+			cancel := &runtime.Operation{ID: "cancel", Method: "POST", Path: path + "/{id}:cancel", Status: 200}
+			guard, _ := newGuard(t)
+			s := newShop(v, signIn)
+			s.own("POST", path+"/:id", sends(new(203)))
+			s.mount(functions{cancel: sends(new(200))}.routes(guard, archive, cancel))
+			if got := v.send(s, "POST "+path+"/1:cancel"); got.Code != want {
+				t.Errorf("%s: got %d %s, want %d", path, got.Code, got.Body, want)
+			}
 		}
 	})
 }
