@@ -23,7 +23,7 @@ const shortenPause = "`server_test.go`:\n\n```diff\n" + ` 	"testing"
 func TestTasksOnEarlierStarters(t *testing.T) {
 	interop.SkipIfShort(t)
 	// List a release only if its starter's non-generated Go code changed, ignoring comments.
-	commits := []string{"b254ba2e", "01f9ed2d", "f070de08", "30f1069c", "a9880cc9", "9c27eaf5"} // 0.6, 0.7, 0.9 to 0.12
+	commits := []string{"b254ba2e", "01f9ed2d", "f070de08", "30f1069c", "a9880cc9", "9c27eaf5", "e86f1780"} // 0.6, 0.7, 0.9 to 0.12, 0.21
 	for i, commit := range commits {
 		half := "older" // each half has its own CI job
 		if i >= len(commits)/2 {

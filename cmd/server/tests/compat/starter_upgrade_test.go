@@ -45,6 +45,7 @@ func TestStarterUpgrade(t *testing.T) {
 		{"keep 0.18", "7bd85559", protectWithTasks, func(*starterProject) {}},
 		{"keep 0.19", "533a0ad5", protectWithTasks, func(*starterProject) {}},
 		{"keep 0.20", "b834d15c", protectWithTasks, func(*starterProject) {}},
+		{"keep 0.21", "e86f1780", protectWithTasks, func(*starterProject) {}},
 	} {
 		// The releases run one after another, so that "go generate" compiles the generator only once.
 		t.Run(starter.name, func(t *testing.T) {
