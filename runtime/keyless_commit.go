@@ -17,6 +17,7 @@ import (
 func (x *exchange) runKeylessCommit(ctx context.Context) error {
 	x.commit = recovery.CommitIDOf(x.commitTarget(), x.state.body)
 	x.g.commits.Start(x.commit)
+	x.state.markRecentCommit()
 	a := x.runBuffered(ctx)
 	return x.settleAndSend(ctx, a, asKeylessCommit)
 }
@@ -37,6 +38,7 @@ func (x *exchange) settleKeylessCommit(a *attempt) *attempt {
 func (x *exchange) startKeyedCommit() (finish func()) {
 	id := recovery.CommitIDOf(x.commitTarget(), x.state.body)
 	x.g.commits.Start(id)
+	x.state.markRecentCommit()
 	return func() {
 		succeeded := httpmsg.IsSuccess(x.w.status)
 		isUnknown := x.progress.stage.IsFinishing() && x.w.status >= http.StatusInternalServerError

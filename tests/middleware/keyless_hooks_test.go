@@ -10,6 +10,7 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/runtime"
@@ -145,6 +146,29 @@ func TestKeylessConflictAwaitsRunningAttemptWithAllHooks(t *testing.T) {
 				wantError(t, got, 500, runtime.TypeStateUnknown)
 			} else if got.Code != test.want {
 				t.Errorf("%s after %v: got %d, want %d", test.client, test.first, got.Code, test.want)
+			}
+		})
+	}
+}
+
+// A commit that passes through Middleware and another package's handler must not wait for itself.
+func TestKeylessCommitThroughAnotherPackage(t *testing.T) {
+	t.Parallel()
+	for _, client := range [][]string{fromDuckDB, fromOldJava} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newHookedServer(t, newRecords(t))
+			s.Handler = runtime.Middleware(s.guard, []*runtime.Operation{new(*generated.OperationUpdateTable)})(s.Handler)
+			for _, want := range []int{409, 200} {
+				s.commit = func() error {
+					if want == 409 {
+						return runtime.Errorf(409, "", "conflict")
+					}
+					return nil
+				}
+				start := time.Now()
+				if got := s.send(keylessAppend, "", client); got.Code != want || time.Since(start) > 0 {
+					t.Errorf("%s: got %d %s after %v, want %d at once", client, got.Code, got.Body, time.Since(start), want)
+				}
 			}
 		})
 	}

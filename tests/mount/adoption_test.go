@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -160,16 +161,60 @@ func TestOwnRouteAndJoinedFunction(t *testing.T) {
 }
 
 // The application guards its own routes with one generated package, and mounts another's handlers.
+// That package is either a copy or another version of the API.
 func TestMiddlewareFromAnotherPackage(t *testing.T) {
 	forEach(t, versions, func(t *testing.T, v version) {
-		guard, _ := newGuard(t)
-		guarded := runtime.Middleware(guard, []*runtime.Operation{new(*payOrder)})
-		s := newShop(v, func(next http.Handler) http.Handler { return signIn(guarded(next)) })
-		s.mount(functions{payOrder: sends(new(201))}.routes(guard))
-		for _, replayed := range []string{"", "true"} {
-			got := v.send(s, "POST /orders/1/pay", "Authorization", "ann", "Idempotency-Key", "pay-1")
-			if got.Code != 201 || got.Header().Get("Idempotency-Replayed") != replayed {
-				t.Errorf("got %d %v %s, want 201 with Idempotency-Replayed %q", got.Code, got.Header(), got.Body, replayed)
+		for name, change := range map[string]func(*runtime.Operation){
+			"copy":           func(*runtime.Operation) {},
+			"no key":         func(op *runtime.Operation) { op.Idempotent, op.KeyHeader, op.CheckKey = false, "", nil },
+			"other header":   func(op *runtime.Operation) { op.KeyHeader = "Request-Key" },
+			"another status": func(op *runtime.Operation) { op.Status = 204 },
+		} {
+			for _, mode := range []runtime.Mode{runtime.ModeTwoPhase, runtime.ModeTransactional} {
+				t.Run(name+"/"+string(mode), func(t *testing.T) {
+					older := []*runtime.Operation{new(*payOrder), new(*getAddresses), pay}
+					change(older[0])
+					var refusal error
+					guard := newSQLGuard(t, runtime.Config{Mode: mode, Authorize: func(_ context.Context, r *runtime.Request) error {
+						if slices.Contains(older, r.Operation) {
+							return nil
+						}
+						return refusal
+					}})
+					guarded := runtime.Middleware(guard, older)
+					s := newShop(v, func(next http.Handler) http.Handler { return signIn(guarded(next)) })
+					runs := 0
+					s.mount(functions{getAddresses: sends(new(200)), payOrder: func(w http.ResponseWriter, r *http.Request) error {
+						runs++
+						return codec.Respond(w, r, payOrder, runs, "application/json")
+					}}.routes(guard))
+					send := func(request, key string) *httptest.ResponseRecorder {
+						headers := []string{"Authorization", "ann", "Idempotency-Key", key}
+						if key == "" {
+							headers = headers[:2]
+						}
+						return v.send(s, request, headers...)
+					}
+
+					for want, err := range map[int]error{403: errSuspended, 503: context.DeadlineExceeded} {
+						refusal = err
+						for _, r := range [][2]string{{"POST /orders/1/pay", "pay-1"}, {"POST /orders/1/pay", ""}, {"GET /customers/1/addresses", ""}} {
+							if got := send(r[0], r[1]); got.Code != want {
+								t.Errorf("%q: got %d %s, want %d from Authorize", r, got.Code, got.Body, want)
+							}
+						}
+					}
+					refusal = nil
+					for _, replayed := range []string{"", "true"} {
+						got := send("POST /orders/1/pay", "pay-1")
+						if got.Code != 201 || strings.TrimSpace(got.Body.String()) != "1" || got.Header().Get("Idempotency-Replayed") != replayed {
+							t.Errorf("got %d %v %s, want 201 from the first run, with Idempotency-Replayed %q", got.Code, got.Header(), got.Body, replayed)
+						}
+					}
+					if got := send("POST /orders/1/pay", ""); got.Code != 201 || runs != 2 {
+						t.Errorf("without a key: got %d %s after %d runs, want 201 after 2", got.Code, got.Body, runs)
+					}
+				})
 			}
 		}
 	})
