@@ -149,6 +149,8 @@ type servedOperations struct {
 	implemented map[string]bool
 	// hasDeclared is true once generated code has listed its functions, even if it has none.
 	hasDeclared bool
+	// lastDeclared is the latest such list, which belongs to the API whose routes are being built.
+	lastDeclared []string
 }
 
 func newServedOperations() servedOperations {
@@ -162,6 +164,7 @@ func (s *servedOperations) markImplemented(endpoints []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.hasDeclared = true
+	s.lastDeclared = endpoints
 	for _, text := range endpoints {
 		s.implemented[text] = true
 	}
@@ -230,6 +233,7 @@ func (s *servedOperations) addGenerated(h *guardedHandler) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.handlers[h.route] = append(s.handlers[h.route], h)
+	h.isUnimplemented = s.hasDeclared && !slices.Contains(s.lastDeclared, h.op.Endpoint())
 }
 
 // onlyHandlerOf returns e's generated handler. It returns nil if the operation has no function, if

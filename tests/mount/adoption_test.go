@@ -258,9 +258,15 @@ func TestOwnGETAuthorizesReplay(t *testing.T) {
 			case "function":
 				f[getOrder] = sends(status)
 			}
+			// The guard also serves another version of the API, which has a function for the GET.
+			otherVersion := functions{payOrder: sends(new(201)), getOrder: sends(new(200))}
+			if servedBy == "route instead of the API's" {
+				otherVersion.routes(guard)
+			}
 			s.mount(slices.DeleteFunc(f.routes(guard), func(route codec.Route) bool {
 				return route.Operation == getOrder && servedBy == "route instead of the API's"
 			}))
+			otherVersion.routes(guard)
 			if servedBy == "later route" {
 				s.own("GET", "/orders/:order", sends(status))
 			}
