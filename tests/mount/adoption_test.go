@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -215,6 +216,70 @@ func TestMiddlewareFromAnotherPackage(t *testing.T) {
 						t.Errorf("without a key: got %d %s after %d runs, want 201 after 2", got.Code, got.Body, runs)
 					}
 				})
+			}
+		}
+	})
+}
+
+// Mount can't tell whether the application guards a route that it keeps, so only a request that
+// bypasses the guard is reported.
+func TestUnguardedOwnRouteIsReported(t *testing.T) {
+	forEach(t, versions, func(t *testing.T, v version) {
+		for _, op := range []*runtime.Operation{payOrder, generated.OperationDropNamespace} {
+			for name, c := range map[string]struct {
+				hasProtect, hasMiddleware, isMiddlewareElsewhere bool
+				want                                             string
+			}{
+				"nothing":                          {want: "ERROR"},
+				"Protect":                          {hasProtect: true, want: "ERROR"},
+				"Middleware":                       {hasMiddleware: true},
+				"Protect and Middleware":           {hasProtect: true, hasMiddleware: true},
+				"Middleware elsewhere":             {isMiddlewareElsewhere: true, want: "WARN"},
+				"Protect and Middleware elsewhere": {hasProtect: true, isMiddlewareElsewhere: true, want: "ERROR"},
+			} {
+				guard, log := newGuard(t)
+				runs := 0
+				var own http.Handler = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+					runs++
+					w.WriteHeader(op.Status)
+				})
+				if c.hasMiddleware {
+					own = runtime.Middleware(guard, []*runtime.Operation{op})(own)
+				} else if c.isMiddlewareElsewhere {
+					runtime.Middleware(guard, []*runtime.Operation{op})
+				}
+				path, request, routes := "/orders/:id/pay", "POST /orders/1/pay", functions{}.routes
+				if op != payOrder {
+					path, request = "/v1/namespaces/:n", "DELETE /v1/namespaces/a"
+					routes = func(g *runtime.Guard, _ ...*runtime.Operation) []codec.Route {
+						return generated.Routes(generated.API{}, g)
+					}
+					if name == "Protect" {
+						c.want = ""
+					}
+				}
+				s := newShop(v, signIn)
+				s.own(op.Method, path, func(w http.ResponseWriter, r *http.Request) error { own.ServeHTTP(w, r); return nil })
+				s.mount(routes(guard))
+				server := s.Handler
+				if c.hasProtect {
+					server = runtime.Protect(server, guard, op)
+				}
+				if logged := log.String(); strings.Count(logged, "level=") != 1 || !strings.Contains(logged, `level=INFO msg="one of your routes serves`) {
+					t.Errorf("%s, %s: want one info line at startup, got:\n%s", op.ID, name, logged)
+				}
+
+				key := uuid.Must(uuid.NewV7()).String()
+				for attempt := range 2 {
+					got := v.send(server, request, "Authorization", "ann", "Idempotency-Key", key)
+					levels := regexp.MustCompile(`WARN|ERROR`).FindAllString(log.String(), -1)
+					if got.Code != op.Status || strings.Join(levels, " ") != c.want {
+						t.Errorf("%s, %s, attempt %d: got %d, want %d and %q in the log:\n%s", op.ID, name, attempt, got.Code, op.Status, c.want, log)
+					}
+				}
+				if (runs == 1) != (c.want == "") {
+					t.Errorf("%s, %s: the route ran %d times, and the log has %q", op.ID, name, runs, c.want)
+				}
 			}
 		}
 	})
