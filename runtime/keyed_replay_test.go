@@ -326,8 +326,8 @@ func TestHookReturnsNilPointer(t *testing.T) {
 	type job struct{}
 	for name, test := range map[string]struct {
 		isNullable, isLost bool // Config.Reconcile completes a lost attempt
-		isAlways202        bool
-		status             int // chosen by the handler and by Config.Reconcile
+		emptyStatus        int  // the usual status, if it has no body
+		status             int  // chosen by the handler and by Config.Reconcile
 		result             *job
 		wantStatus         int
 		wantBody           string
@@ -340,7 +340,10 @@ func TestHookReturnsNilPointer(t *testing.T) {
 		"lost, nullable":             {isNullable: true, isLost: true, status: 200, wantStatus: 200, wantBody: "null"},
 		"lost, 202 without a body":   {isLost: true, status: 202, wantStatus: 202},
 		"lost, 204":                  {isLost: true, status: 204, wantStatus: 204},
-		"lost, always 202":           {isLost: true, isAlways202: true, status: 202, wantStatus: 202},
+		"lost, always 202":           {isLost: true, emptyStatus: 202, status: 202, wantStatus: 202},
+		"lost, 201 without a body":   {isLost: true, emptyStatus: 201, status: 201, wantStatus: 201},
+		"lost, 200 or 201, no body":  {isLost: true, emptyStatus: 200, status: 201, wantStatus: 201},
+		"lost, 202 or 207":           {isLost: true, emptyStatus: 202, status: 207, wantStatus: 500},
 		"lost, 201 with a body":      {isLost: true, status: 201, wantStatus: 500},
 		"lost, and the lookup fails": {isLost: true, status: 200, wantStatus: 500},
 	} {
@@ -357,8 +360,8 @@ func TestHookReturnsNilPointer(t *testing.T) {
 					ID: "take", Method: http.MethodPost, Path: "/jobs", Status: 200, NullResult: test.isNullable,
 					Idempotent: true, KeyHeader: keyHeader, CheckKey: func(string) error { return nil },
 				}
-				if test.isAlways202 {
-					op.Status, op.EmptyResult = 202, true
+				if test.emptyStatus != 0 {
+					op.Status, op.EmptyResult = test.emptyStatus, true
 				}
 				server.http = server.guard.Handler(op, op.Path, func(w http.ResponseWriter, r *http.Request) error {
 					if test.isLost {

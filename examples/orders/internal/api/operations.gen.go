@@ -54,6 +54,7 @@ var (
 		Method:         "POST",
 		Path:           "/orders/{id}/repeat",
 		Status:         303,
+		EmptyResult:    true,
 		Idempotent:     true,
 		KeyHeader:      KeyHeader,
 		KeyRequired:    true,

@@ -19,6 +19,20 @@ paths:
       parameters: [{name: Idempotency-Key, in: header, schema: {type: string}}]
       responses:
         "202": {description: the job's name, content: {application/json: {schema: {type: string}}}}
+  /create:
+    put:
+      operationId: create
+      parameters: [{name: Idempotency-Key, in: header, schema: {type: string}}]
+      responses:
+        "200": {description: replaced}
+        "201": {description: created}
+  /ensure:
+    put:
+      operationId: ensure
+      parameters: [{name: Idempotency-Key, in: header, schema: {type: string}}]
+      responses:
+        "200": {description: already exists}
+        "201": {description: the job's name, content: {application/json: {schema: {type: string}}}}
 components:
   schemas:
     Job: {type: object, nullable: true, properties: {name: {type: string}}}
