@@ -108,6 +108,14 @@ func TestAuthorizeRejectsKeylessRetry(t *testing.T) {
 			for _, other := range []request{commit(duckDB, 2), commit(java, 2), commit(nil, 2)} {
 				o.send(other).wantError(403, "ForbiddenException")
 			}
+			refusal = context.DeadlineExceeded
+			o.wantReport(commit(duckDB, 1), 204, "success-remembered", runtime.EventCorrected)
+			o.wantReport(commit(duckDB, 3), 204, "success-remembered", runtime.EventCorrected)
+			for _, other := range []request{commit(duckDB, 2), commit(java, 1), commit(nil, 1)} {
+				if got := o.send(other); got.Code != 503 {
+					t.Errorf("in an outage, a commit from %v returned %d, want 503", other.header, got.Code)
+				}
+			}
 			refusal = runtime.Errorf(401, "", "expired") // DuckDB needs this status to renew its token
 			o.send(commit(duckDB, 1)).wantError(401, "NotAuthorizedException")
 			o.wantRuns(2)

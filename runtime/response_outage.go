@@ -1,0 +1,71 @@
+package runtime
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"slices"
+
+	"github.com/onceberg/onceberg/runtime/internal/entry"
+)
+
+// outageIn returns the cause to log if a hook failed because a database or service didn't answer,
+// and nil otherwise. The result omits the hook's own text and any URL, which may quote a token.
+func (g *Guard) outageIn(ctx context.Context, err error) error {
+	status, _ := entry.RouterStatus(err)
+	isServerError := status >= http.StatusInternalServerError && status != http.StatusNotImplemented
+	if status != 0 && !isServerError { // the hook chose to reject the request
+		return nil
+	}
+	if cause := networkCause(err); cause != nil {
+		return cause
+	}
+	if g.outages != nil && g.outages.IsOutage(ctx, err) {
+		return g.databaseCause(ctx, err)
+	}
+	if isServerError {
+		return fmt.Errorf("the hook returned status %d", status)
+	}
+	return nil
+}
+
+// networkCause returns the network error or timeout that caused err, or nil.
+func networkCause(err error) error {
+	if cause, ok := errors.AsType[*net.OpError](err); ok {
+		return cause
+	}
+	if cause, ok := errors.AsType[*net.DNSError](err); ok {
+		return cause
+	}
+	network, isNetwork := errors.AsType[net.Error](err)
+	if errors.Is(err, context.DeadlineExceeded) || (isNetwork && network.Timeout()) {
+		return context.DeadlineExceeded
+	}
+	// An EOF counts only from an HTTP client. Otherwise, the hook may have been decoding the request.
+	request, isRequest := errors.AsType[*url.Error](err)
+	if isRequest && (errors.Is(request, io.EOF) || errors.Is(request, io.ErrUnexpectedEOF)) {
+		return errors.New("an HTTP server closed the connection without a response")
+	}
+	return nil
+}
+
+// databaseCause returns the driver's error inside err, which the store has recognized as an outage.
+func (g *Guard) databaseCause(ctx context.Context, err error) error {
+	if cause := errors.Unwrap(err); cause != nil {
+		return g.databaseCause(ctx, cause)
+	}
+	joined, isJoined := err.(interface{ Unwrap() []error })
+	if !isJoined {
+		return err
+	}
+	for _, part := range slices.Backward(joined.Unwrap()) {
+		if g.outages.IsOutage(ctx, part) {
+			return g.databaseCause(ctx, part)
+		}
+	}
+	return errors.New("the database was unavailable")
+}
