@@ -70,9 +70,13 @@ func (s *Store) readMySQLSession(ctx context.Context, conn sqlpool.Conn, ses *se
 		ses.stoppedClock = "FALSE"
 	}
 	ses.cleanRead = "TRUE"
-	for _, isolation := range []string{"@@transaction_isolation", "@@tx_isolation"} {
-		if read(isolation) != "" {
-			ses.cleanRead = failIf + `(?is_repaired = FALSE AND ` + isolation + ` = 'READ-UNCOMMITTED')`
+	for _, variable := range []string{"transaction_isolation", "tx_isolation"} {
+		level := read("@@" + variable)
+		if level == "REPEATABLE-READ" {
+			s.warnings.NoteRepeatableRead(variable)
+		}
+		if level != "" {
+			ses.cleanRead = failIf + `(?is_repaired = FALSE AND @@` + variable + ` = 'READ-UNCOMMITTED')`
 			break
 		}
 	}
