@@ -297,6 +297,45 @@ func TestLargeRequestReachesHandler(t *testing.T) {
 	}
 }
 
+// The server rejects every path but those of its public operations, and has no listNamespaces.
+func TestPublicRequestOnOtherAPI(t *testing.T) {
+	t.Parallel()
+	order := keyed("POST", "/orders", 201, nil)
+	order.CheckKey = func(string) error { return nil }
+	for name, c := range map[string]struct {
+		size, status int
+		contentType  string
+	}{
+		"large upload": {size: 100 << 10, status: 204},
+		"page":         {status: 200, contentType: "text/html"},
+		"redirect":     {status: 303},
+	} {
+		t.Run(name, func(t *testing.T) {
+			operations := []*runtime.Operation{order, {ID: "public", Method: "POST", Path: "/public", Status: c.status}}
+			guard := newGuard(t, runtime.Config{Mode: runtime.ModeTransactional})
+			public := func(w http.ResponseWriter, r *http.Request) {
+				sqlstore.OnRollback(r.Context(), func() { t.Error("the request was rolled back") })
+				if size, err := io.CopyN(io.Discard, r.Body, int64(c.size)); err != nil {
+					t.Errorf("read %d of %d bytes: %v", size, c.size, err)
+				}
+				w.Header().Set("Content-Type", c.contentType)
+				w.WriteHeader(c.status)
+				io.WriteString(w, "<p>done")
+			}
+			mux := http.NewServeMux()
+			mux.Handle("POST /public", runtime.Middleware(guard, operations)(http.HandlerFunc(public)))
+			mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
+				t.Errorf("unexpected request for %s", r.URL)
+				w.WriteHeader(http.StatusUnauthorized)
+			})
+			got := serve(runtime.Protect(mux, guard, operations...), newRequest("POST /public", "", make([]byte, c.size)))
+			if got.Code != c.status {
+				t.Errorf("got %d %s, want %d", got.Code, got.Body, c.status)
+			}
+		})
+	}
+}
+
 func TestLargeRequestEndsIfAuthenticationIsInterrupted(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
