@@ -6,8 +6,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"net/textproto"
+	"slices"
+	"strings"
 
 	"github.com/onceberg/onceberg/generator"
+	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/internal/reads"
 	"github.com/onceberg/onceberg/generator/plan"
 	"github.com/onceberg/onceberg/generator/repair"
@@ -46,7 +50,8 @@ type Operation struct {
 	FinalStatuses    []string `json:"final_statuses"`
 	ReleasedStatuses []string `json:"released_statuses"`
 	StateUnknown     bool     `json:"state_unknown"`
-	SecretFields     []string `json:"secret_fields"`
+	// SecretFields lists what a replay omits: JSON pointers into the body, then header names.
+	SecretFields []string `json:"secret_fields"`
 	// Rule tells the guard what the operation does. It is nil if the operation has none.
 	Rule *plan.Rule `json:"rule,omitempty"`
 	// ComparedHeaders are the headers and cookies that a retry must repeat.
@@ -67,6 +72,7 @@ func New(a *generator.Analysis) Report {
 		for _, secret := range op.Secrets {
 			secrets = append(secrets, secret.Pointer)
 		}
+		secrets = append(secrets, secretHeaders(a.Repaired, op)...)
 		var compared []string
 		for _, field := range op.Selectors {
 			// The guard doesn't compare Host. It stays a selector so that stored hashes still match.
@@ -82,6 +88,27 @@ func New(a *generator.Analysis) Report {
 		})
 	}
 	return r
+}
+
+// secretHeaders returns the declared response headers that op's replays omit as secret.
+func secretHeaders(d *document.Document, op plan.Operation) (names []string) {
+	if !op.Idempotent {
+		return nil
+	}
+	replayed := append([]string{"Content-Length", "Content-Type", "Etag", "Location"}, op.Headers...)
+	responses := d.Lookup(document.Pointer("/paths").To(op.Path, strings.ToLower(op.Method), "responses"))
+	for status, response := range responses.Members() {
+		if slices.Contains(op.ReleasedStatuses, status) || strings.HasPrefix(status, "5") { // never replayed
+			continue
+		}
+		for name := range d.Resolve(response).Get("headers").Members() {
+			if name = textproto.CanonicalMIMEHeaderKey(name); !slices.Contains(replayed, name) {
+				names = append(names, name)
+			}
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 // Describe summarizes a spec, including its version and number of operations.

@@ -106,6 +106,44 @@ Repairs: 1
 	}
 }
 
+func TestReportNamesSecretHeaders(t *testing.T) {
+	t.Parallel()
+	const spec = `openapi: 3.1.0
+info: {title: Shop, version: '1'}
+paths:
+  /accounts:
+    post:
+      operationId: signUp
+      responses:
+        '201': {$ref: '#/components/responses/Account'}
+        '401': {description: never replayed, headers: {X-Login-Token: {schema: {type: string}}}}
+components:
+  responses:
+    Account:
+      description: created
+      content: {application/json: {schema: {type: object, properties: {password: {type: string}}}}}
+      headers:
+        authorization: {schema: {type: string}}
+        ETag: {schema: {type: string}}
+        Set-Cookie: {schema: {type: string}}
+        X-Auth-Token: {schema: {type: string}}
+        X-Pin: {schema: {type: string}}
+`
+	for want, c := range map[string]generator.Config{
+		"/password, Authorization, Set-Cookie, X-Auth-Token": {},
+		"/password, Authorization, Set-Cookie, X-Pin":        {SecretFields: []string{"X-Pin"}, StoredFields: []string{"X-Auth-Token"}},
+	} {
+		c.Also = []string{"signUp"}
+		var text bytes.Buffer
+		if err := report.New(analyze(t, spec, c)).WriteText(&text); err != nil {
+			t.Fatal(err)
+		}
+		if !strings.Contains(text.String(), "  secrets        "+want+"\n") {
+			t.Errorf("want the secrets %s in the report:\n%s", want, &text)
+		}
+	}
+}
+
 func TestCompare(t *testing.T) {
 	t.Parallel()
 	none, clients, servers := []string{}, []string{report.Clients}, []string{report.Servers}
