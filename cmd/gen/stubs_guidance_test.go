@@ -32,7 +32,8 @@ func TestHeavyStubsExplainTablesAndViews(t *testing.T) {
 		"load_view":          {"files.LoadView("},
 		"list_tables":        {"metadata.SelectPage("},
 		"list_views":         {"metadata.SelectPage("},
-		"drop_table":         {"!409 directly"},
+		"drop_table":         {"!409 directly", "even if the client requests a purge"},
+		"drop_view":          {"!requests a purge"},
 	} {
 		checkFragments(t, readText(t, p.path("server/"+file+".go")), append(want, "github.com/onceberg/onceberg/metadata")...)
 	}
