@@ -3,13 +3,19 @@
 package interop_test
 
 import (
+	"bufio"
 	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/onceberg/onceberg/internal/testkit/interop"
 	"github.com/onceberg/onceberg/internal/testkit/manual"
@@ -100,28 +106,97 @@ func (r *reader) followSpecUpdate(page string) {
 	r.Run("go generate ./...")
 }
 
-// TestStarterManualKeepsOapiCodegen follows the only task that starts in its own directory. The
-// recipe at its end is a correct setup, so that server must not log any warning or error.
+// TestStarterManualKeepsOapiCodegen follows the only task that starts in its own directory. Its
+// last two servers, in two-phase and then transactional mode, are correct setups, so they must not
+// log any warning or error.
 func TestStarterManualKeepsOapiCodegen(t *testing.T) {
-	page := readFile(t, filepath.Join(interop.Root, "docs", "tasks", oapiCodegenPage))
 	const start = "```sh\ngo run .\n```"
-	lastStart := strings.LastIndex(page, start)
-	if lastStart < 0 {
-		t.Fatalf("%s never starts the server", oapiCodegenPage)
+	parts := strings.Split(readFile(t, filepath.Join(interop.Root, "docs", "tasks", oapiCodegenPage)), start)
+	if len(parts) != 4 {
+		t.Fatalf("%s starts the server %d times, want 3", oapiCodegenPage, len(parts)-1)
 	}
+	twoPhase, transactional := parts[2], parts[3]
 	r := newReader(t)
-	r.Follow(page[:lastStart])
+	r.Follow(parts[0] + start + parts[1])
 
+	r.restartWithLog("two-phase.log")
+	r.Follow(twoPhase)
+
+	// Stopping that server must finish a request in flight before it closes the guard.
+	answered := sendDuringShutdown(t, r.URL)
+	r.restartWithLog("transactional.log")
+	if err := <-answered; err != nil {
+		t.Errorf("the request in flight at shutdown: %v", err)
+	}
+	r.Follow(transactional)
+
+	// The earlier requests are replayed. A new key runs the handler, and the guard logs an error if
+	// that bypasses the transaction.
+	requests, _, _ := strings.Cut(twoPhase, "\n### ")
+	r.Follow(requests)
+	r.Follow(strings.NewReplacer("second", "third", `"id":3`, `"id":4`).Replace(requests))
+
+	for _, file := range []string{"two-phase.log", "transactional.log"} {
+		if log := manual.Read(t, r.Folder, file); strings.Contains(log, "WARN") || strings.Contains(log, "ERROR") {
+			t.Errorf("the recipe's server logged a problem in %s:\n%s", file, log)
+		}
+	}
+}
+
+// restartWithLog restarts the server with its standard error in a file of the project.
+func (r *reader) restartWithLog(file string) {
 	exports := r.Exports
-	r.Exports += "exec 2>server.log\n" // only for the server
+	r.Exports += "exec 2>" + file + "\n"
 	r.RestartServer()
 	r.Exports = exports
-	r.Follow(page[lastStart+len(start):])
+}
 
-	log := manual.Read(t, r.Folder, "server.log")
-	if strings.Contains(log, "WARN") || strings.Contains(log, "ERROR") {
-		t.Errorf("the recipe's server logged a problem:\n%s", log)
+// sendDuringShutdown starts a retry of the recipe's first request, and holds back its body until
+// the server stops listening. The channel receives nil if the retry then gets its replay.
+func sendDuringShutdown(t *testing.T, serverURL string) <-chan error {
+	t.Helper()
+	const body = `{"name":"Rex"}`
+	address := strings.TrimPrefix(serverURL, "http://")
+	conn, err := net.Dial("tcp", address)
+	if err != nil {
+		t.Fatal(err)
 	}
+	t.Cleanup(func() { conn.Close() })
+	conn.SetDeadline(time.Now().Add(time.Minute))
+	responses := bufio.NewReader(conn)
+	exchange := func(text string, want int) error {
+		if _, err := io.WriteString(conn, text); err != nil {
+			return err
+		}
+		response, err := http.ReadResponse(responses, nil)
+		if err != nil {
+			return err
+		}
+		if response.StatusCode != want {
+			return fmt.Errorf("got status %d, want %d", response.StatusCode, want)
+		}
+		return response.Body.Close()
+	}
+
+	// The server sends 100 Continue once the guard starts to read the body.
+	header := fmt.Sprintf("POST /api/pets HTTP/1.1\r\nHost: %s\r\nAuthorization: Bearer alice-new\r\nIdempotency-Key: first\r\n"+
+		"Content-Type: application/json\r\nContent-Length: %d\r\nExpect: 100-continue\r\n\r\n", address, len(body))
+	if err := exchange(header, http.StatusContinue); err != nil {
+		t.Fatal(err)
+	}
+	answered := make(chan error, 1)
+	go func() {
+		for t.Context().Err() == nil {
+			probe, err := net.Dial("tcp", address)
+			if err != nil {
+				break
+			}
+			probe.Close()
+			time.Sleep(10 * time.Millisecond)
+		}
+		answered <- exchange(body, http.StatusCreated)
+	}()
+	return answered
 }
 
 const (
