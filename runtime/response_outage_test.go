@@ -32,12 +32,11 @@ func TestOutageInAuthorize(t *testing.T) {
 	t.Parallel()
 	const token = "s3cret"
 	quote := errors.New("cannot check " + token)
-	request403 := func(cause error) error { return echo.NewHTTPError(403, token).SetInternal(cause) }
 	get := func(cause error) error {
 		return &url.Error{Op: "Get", URL: "http://grants/?token=" + token, Err: cause}
 	}
 	refused := &net.OpError{Op: "dial", Net: "tcp", Err: errors.New("connection refused")}
-	_, invalidURL := url.Parse("http://grants/%" + token)
+	invalidURL := &url.Error{Op: "parse", URL: "http://grants/%" + token, Err: url.EscapeError("%s3")}
 	for name, test := range map[string]struct {
 		err   error
 		cause string // in the log; empty if the error is a refusal
@@ -57,7 +56,7 @@ func TestOutageInAuthorize(t *testing.T) {
 		"truncated request": {err: fmt.Errorf("decode %s: %w", token, io.ErrUnexpectedEOF)},
 		"invalid URL":       {err: invalidURL},
 		"missing file":      {err: &os.PathError{Op: "open", Path: token, Err: os.ErrNotExist}},
-		"Echo's 403":        {err: request403(refused)},
+		"Echo's 403":        {err: echo.NewHTTPError(403, token).SetInternal(refused)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -19,6 +19,7 @@ import (
 
 	"github.com/onceberg/onceberg/internal/testkit/interop"
 	"github.com/onceberg/onceberg/internal/testkit/manual"
+	"github.com/onceberg/onceberg/internal/wait"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
 )
 
@@ -186,13 +187,12 @@ func sendDuringShutdown(t *testing.T, serverURL string) <-chan error {
 	}
 	answered := make(chan error, 1)
 	go func() {
-		for t.Context().Err() == nil {
+		for wait.For(t.Context(), 10*time.Millisecond) == nil {
 			probe, err := net.Dial("tcp", address)
 			if err != nil {
 				break
 			}
 			probe.Close()
-			time.Sleep(10 * time.Millisecond)
 		}
 		answered <- exchange(body, http.StatusCreated)
 	}()
