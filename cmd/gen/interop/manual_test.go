@@ -19,8 +19,8 @@ import (
 
 	"github.com/onceberg/onceberg/internal/testkit/interop"
 	"github.com/onceberg/onceberg/internal/testkit/manual"
-	"github.com/onceberg/onceberg/internal/wait"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
+	"github.com/onceberg/onceberg/internal/wait"
 )
 
 // TestStarterManual follows the tutorial and then each page in docs/tasks in one project, as a reader would.
