@@ -32,7 +32,7 @@ func TestDiscardedWritesAreLogged(t *testing.T) {
 	defer pool.Close()
 	db := bun.NewDB(stdlib.OpenDBFromPool(pool), pgdialect.New())
 	defer db.Close()
-	if _, err := db.Exec("CREATE TABLE audit (n int)"); err != nil {
+	if _, err := db.Exec("CREATE TABLE audit (n int); CREATE PROCEDURE note() LANGUAGE sql AS 'INSERT INTO audit VALUES (1)'"); err != nil {
 		t.Fatal(err)
 	}
 	native := pgxtx.Join(pool)
@@ -62,6 +62,7 @@ func TestDiscardedWritesAreLogged(t *testing.T) {
 		isGenerated, isExempt, want bool
 	}{
 		"Exec":      {write: exec(insert), want: true},
+		"CALL":      {write: exec("CALL note()"), want: true},
 		"500":       {write: exec(insert), status: 500, want: true},
 		"RETURNING": {write: func(ctx context.Context) error { return orm.QueryRowContext(ctx, insert+" RETURNING n").Scan(new(int)) }, want: true},
 		"committed": {write: func(ctx context.Context) error { return inTx(ctx, orm, nil) }, want: true},
