@@ -85,6 +85,10 @@ func (x *exchange) isGuardedMutation() bool {
 	if !x.state.op.Idempotent && !getsTransaction {
 		return false
 	}
+	// Config.ReadOnly can list only one package's copy of an operation.
+	if outer := x.g.wrappingState(x.r); outer != nil && outer.looksLike(x.state.op) && x.g.cfg.isReadOnly(outer.op) {
+		return false
+	}
 	return !x.g.cfg.isReadOnly(x.state.op)
 }
 

@@ -22,6 +22,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/echov4"
 	"github.com/onceberg/onceberg/runtime/echov5"
 	"github.com/onceberg/onceberg/store/memory"
+	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
 // These tests cover an application with a non-Iceberg API that adopts the library one route at a
@@ -216,6 +217,54 @@ func TestMiddlewareFromAnotherPackage(t *testing.T) {
 						t.Errorf("without a key: got %d %s after %d runs, want 201 after 2", got.Code, got.Body, runs)
 					}
 				})
+			}
+		}
+	})
+}
+
+// Middleware holds the key for both versions, but the second one's spec describes its response.
+func TestResponseOfAnotherVersion(t *testing.T) {
+	forEach(t, mounts, func(t *testing.T, v version) {
+		for _, status := range []int{http.StatusOK, http.StatusTemporaryRedirect} {
+			newer := new(*payOrder)
+			newer.Status = status
+			newer.Headers = []string{"X-Receipt"}
+			newer.Secrets = []runtime.Secret{{Pointer: "/pin"}}
+			guard := newSQLGuard(t, runtime.Config{Mode: runtime.ModeTransactional})
+			guarded := runtime.Middleware(guard, []*runtime.Operation{payOrder})
+			s := newShop(v, func(next http.Handler) http.Handler { return signIn(guarded(next)) })
+			table := codec.NewRouteTable([]*runtime.Operation{newer})
+			table.Add(newer, guard, func(w http.ResponseWriter, r *http.Request) error {
+				runtime.SetHeader(r.Context(), "X-Receipt", "7")
+				return codec.Respond(w, r, newer, map[string]int{"id": 1, "pin": 1234}, "application/json")
+			})
+			s.mount(table.Routes())
+			for _, want := range []string{`{"id":1,"pin":1234}`, `{"id":1}`} {
+				got := v.send(s, "POST /orders/1/pay", "Authorization", "ann", "Idempotency-Key", "pay-1")
+				if got.Code != status || strings.TrimSpace(got.Body.String()) != want || got.Header().Get("X-Receipt") != "7" {
+					t.Errorf("got %d %v %s, want %d %s with X-Receipt", got.Code, got.Header(), got.Body, status, want)
+				}
+			}
+		}
+	})
+}
+
+// Config can list only one package's operation, so the setting also applies to its copy.
+func TestReadOnlyReachesAnotherPackage(t *testing.T) {
+	forEach(t, mounts, func(t *testing.T, v version) {
+		listed := []*runtime.Operation{new(*payOrder)}
+		guard := newSQLGuard(t, runtime.Config{Mode: runtime.ModeTransactional, ReadOnly: listed})
+		guarded := runtime.Middleware(guard, listed)
+		s := newShop(v, func(next http.Handler) http.Handler { return signIn(guarded(next)) })
+		s.mount(functions{payOrder: func(w http.ResponseWriter, r *http.Request) error {
+			if tx, _ := sqlstore.Tx(r.Context()); tx != nil {
+				t.Error("the handler got a transaction")
+			}
+			return codec.RespondEmpty(w, r)
+		}}.routes(guard))
+		for _, key := range [][]string{nil, {"Idempotency-Key", "pay-1"}} {
+			if got := v.send(s, "POST /orders/1/pay", append(key, "Authorization", "ann")...); got.Code != 201 {
+				t.Errorf("key %q: got %d %s, want 201", key, got.Code, got.Body)
 			}
 		}
 	})
