@@ -259,13 +259,6 @@ func (s *servedOperations) list() []*Operation {
 	return slices.Clone(s.operations)
 }
 
-// hasOtherAPI reports whether any keyed operation comes from a non-Iceberg spec.
-func (s *servedOperations) hasOtherAPI() bool {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	return slices.ContainsFunc(s.operations, (*Operation).needsPrincipal)
-}
-
 // routes returns the route table for all operations. It is cached, because every rejected keyed
 // request needs it.
 func (s *servedOperations) routes() routeTable {

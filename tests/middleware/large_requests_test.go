@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/iotest"
 	"testing/synctest"
 	"time"
 
@@ -333,6 +334,24 @@ func TestPublicRequestOnOtherAPI(t *testing.T) {
 				t.Errorf("got %d %s, want %d", got.Code, got.Body, c.status)
 			}
 		})
+	}
+}
+
+// Another API on the same guard doesn't exempt the catalog's keyless operations from the check.
+func TestLargeAnonymousReportBesideOtherAPI(t *testing.T) {
+	t.Parallel()
+	order := keyed("POST", "/orders", 201, nil)
+	order.CheckKey = func(string) error { return nil }
+	for _, operations := range [][]*runtime.Operation{generated.Operations, append([]*runtime.Operation{order}, generated.Operations...)} {
+		guard := newGuard(t, runtime.Config{Mode: runtime.ModeTransactional})
+		runtime.Middleware(guard, []*runtime.Operation{order})
+		mux := http.NewServeMux()
+		mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) })
+		r := newRequest("POST /v1/p/namespaces/n/tables/t/metrics", "", paddedBody(100<<10))
+		r.Body = io.NopCloser(iotest.ErrReader(errors.New("the body was read")))
+		if got := serve(runtime.Protect(mux, guard, operations...), r); got.Code != 401 {
+			t.Errorf("got %d %s, want 401 before the body is read", got.Code, got.Body)
+		}
 	}
 }
 
