@@ -84,6 +84,7 @@ func TestDiscardedWritesAreLogged(t *testing.T) {
 
 		"success":           {write: exec(insert), status: 204},
 		"read":              {write: exec("SELECT 1")},
+		"temporary table":   {write: exec("CREATE TEMP TABLE scratch (n int)")},
 		"no rows":           {write: exec("DELETE FROM audit WHERE n = 2")},
 		"generated handler": {write: exec(insert), isGenerated: true},
 		"ReadOnly":          {write: exec(insert), isExempt: true},
