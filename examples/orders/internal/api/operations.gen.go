@@ -54,7 +54,6 @@ var (
 		Method:         "POST",
 		Path:           "/orders/{id}/repeat",
 		Status:         303,
-		EmptyResult:    true,
 		Idempotent:     true,
 		KeyHeader:      KeyHeader,
 		KeyRequired:    true,
