@@ -3,6 +3,7 @@ package runtime
 import (
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/google/uuid"
@@ -71,7 +72,11 @@ func (k *keyedRequest) newBinding() (store.Binding, error) {
 	}
 	request := k.boundRequest()
 	bound := request.Binding()
-	bound.Operation += binding.Tenant(k.entryRequest(), k.g.cfg.TenantHeaders)
+	tenantHeaders := k.g.cfg.TenantHeaders
+	if slices.Contains(k.state.op.Selectors, RequestField{"header", "Host"}) {
+		tenantHeaders = append(slices.Clip(tenantHeaders), "Host")
+	}
+	bound.Operation += binding.Tenant(k.entryRequest(), tenantHeaders)
 	return bound, nil
 }
 

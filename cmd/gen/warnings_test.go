@@ -362,8 +362,8 @@ func TestIgnoredSettingsWarnings(t *testing.T) {
 	} {
 		r := reportOn(jobs, "--config", config, flag)
 		expectWarning(t, r, want, "")
-		if strings.Contains(r.stdout, "Host") || !strings.Contains(r.stdout, "Region") {
-			t.Errorf("%s: want only Region to be compared:\n%s", flag, r.stdout)
+		if !strings.Contains(r.stdout, "Region") || strings.Contains(r.stdout, "Host") == (flag == "--ignored-headers=Host") {
+			t.Errorf("%s: want Region to be compared, and Host unless it is ignored:\n%s", flag, r.stdout)
 		}
 	}
 	if r := reportOn(jobs, "--header=host"); !strings.Contains(r.stderr, "cannot carry a key") {

@@ -75,10 +75,7 @@ func New(a *generator.Analysis) Report {
 		secrets = append(secrets, secretHeaders(a.Repaired, op)...)
 		var compared []string
 		for _, field := range op.Selectors {
-			// The guard doesn't compare Host. It stays a selector so that stored hashes still match.
-			if field.In != "header" || field.Name != "Host" {
-				compared = append(compared, field.Name)
-			}
+			compared = append(compared, field.Name)
 		}
 		r.Operations = append(r.Operations, Operation{
 			ID: op.ID, Method: op.Method, Path: op.Path, Idempotent: op.Idempotent, DeclaredAt: op.DeclaredAt,
