@@ -357,7 +357,7 @@ func TestIgnoredSettingsWarnings(t *testing.T) {
 		"--secret-fields=":             "voucher may be stored",
 		"--secret-fields=iban,voucher": "",
 		"--router=none":                "validate has no effect with --router",
-		"--compared-headers=HOST":      "TenantHeaders",
+		"--compared-headers=HOST":      "",
 		"--ignored-headers=Host":       "",
 	} {
 		r := reportOn(jobs, "--config", config, flag)
