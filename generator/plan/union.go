@@ -26,6 +26,10 @@ func newSchemaIndex(d *document.Document) schemaIndex {
 		if n.Line > 0 {
 			index[origin.Of(n)] = append(index[origin.Of(n)], schemaAt{n, at})
 		}
+		// Merging an allOf moves an inline member's discriminator to the enclosing schema.
+		if d := n.Get("discriminator"); d != nil && d.Line > 0 {
+			index[origin.Of(d)] = append(index[origin.Of(d)], schemaAt{n, at})
+		}
 	})
 	return index
 }
@@ -60,7 +64,11 @@ func declaredDiscriminator(s schemaAt) (union, bool) {
 // repairedDiscriminator returns the union for an original schema that has a discriminator after the
 // repairs, so that its shape has the same variants as its Go type.
 func (b *shapeBuilder) repairedDiscriminator(s schemaAt) (union, bool) {
-	for _, repaired := range b.repairs[origin.Of(s.Node)] {
+	candidates := b.repairs[origin.Of(s.Node)]
+	if d := s.Get("discriminator"); len(candidates) == 0 && d != nil {
+		candidates = b.repairs[origin.Of(d)]
+	}
+	for _, repaired := range candidates {
 		u, ok := declaredDiscriminator(repaired)
 		for i := 0; ok && i < len(u.variants); i++ {
 			u.variants[i], ok = b.originalOf(u.variants[i])
