@@ -67,10 +67,7 @@ func (s *ciSettings) updateBaseline(b conformance.Baseline, r *conformance.Repor
 	}
 	var text strings.Builder
 	_ = b.Write(&text) // a Builder cannot fail
-	return replaceFile(s.baseline, func(w io.Writer) error {
-		_, err := io.WriteString(w, keepComments(old, text.String()))
-		return err
-	})
+	return textfile.Replace(s.baseline, []byte(keepComments(old, text.String())))
 }
 
 // testedNothing reports whether the run says nothing about the server's operations, for example

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -241,27 +240,6 @@ func TestReportsKeepTheBaseline(t *testing.T) {
 	}
 	expectRun(t, 0, "", append(args, "--json", os.DevNull, "--markdown", os.DevNull)...)
 	expectFile(t, baseline, known)
-}
-
-func TestFailedWriteKeepsTheFile(t *testing.T) {
-	t.Parallel()
-	// The longer name leaves no room for a temporary file's suffix, so it is written in place.
-	for _, base := range []string{"known", strings.Repeat("k", 255)} {
-		name := filepath.Join(t.TempDir(), base)
-		for _, step := range []struct {
-			text, want string
-			err        error
-		}{{"old", "old", nil}, {"partial", "old", io.ErrShortWrite}, {"longer", "longer", nil}, {"new", "new", nil}} {
-			err := replaceFile(name, func(w io.Writer) error {
-				fmt.Fprint(w, step.text)
-				return step.err
-			})
-			if !errors.Is(err, step.err) {
-				t.Errorf("writing %q: got %v, want %v", step.text, err, step.err)
-			}
-			expectFile(t, name, step.want)
-		}
-	}
 }
 
 func TestJSONArgument(t *testing.T) {

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -124,48 +123,4 @@ func writeFile(name string, write func(io.Writer) error) error {
 		return err
 	}
 	return errors.Join(write(file), file.Close())
-}
-
-// replaceFile is like writeFile, but goes through a temporary file, so that an interrupt or a full
-// disk leaves the old content intact.
-func replaceFile(name string, write func(io.Writer) error) error {
-	if target, err := filepath.EvalSymlinks(name); err == nil {
-		name = target
-	}
-	if temporary, err := os.Create(fmt.Sprintf("%s.%d.tmp", name, os.Getpid())); err == nil {
-		defer os.Remove(temporary.Name())
-		if err := errors.Join(write(temporary), temporary.Close()); err != nil {
-			return err
-		}
-		if os.Rename(temporary.Name(), name) == nil {
-			return nil
-		}
-	}
-	return rewriteFile(name, write) // a container may have only this file mounted
-}
-
-// rewriteFile replaces a file's content in place. It grows the file first, so that a full disk
-// stops it before anything is overwritten.
-func rewriteFile(name string, write func(io.Writer) error) (err error) {
-	var content bytes.Buffer
-	if err := write(&content); err != nil {
-		return err
-	}
-	file, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE, 0o666)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, file.Close()) }()
-	oldSize, err := file.Seek(0, io.SeekEnd)
-	if err != nil {
-		return err
-	}
-	newSize := int64(content.Len())
-	if _, err := file.Write(content.Bytes()[min(oldSize, newSize):]); err != nil {
-		return errors.Join(err, file.Truncate(oldSize))
-	}
-	if _, err := file.WriteAt(content.Bytes(), 0); err != nil {
-		return err
-	}
-	return file.Truncate(newSize)
 }

@@ -1,12 +1,14 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 
 	"github.com/spf13/cobra"
 
 	"github.com/onceberg/onceberg/generator"
+	"github.com/onceberg/onceberg/internal/textfile"
 )
 
 func newCopyWithoutDescriptionsCommand() *cobra.Command {
@@ -36,8 +38,14 @@ func newCopyWithoutDescriptionsCommand() *cobra.Command {
 
 // importSpec copies the spec at from to out, without its descriptions.
 func importSpec(cmd *cobra.Command, from, out, source string) error {
+	if err := rejectSharedFlags(cmd); err != nil {
+		return err
+	}
 	text, err := generator.ReadSpec(from, cmd.InOrStdin())
 	if err != nil {
+		return err
+	}
+	if err := checkImportOutput(cmd, from, text, out); err != nil {
 		return err
 	}
 	text, err = generator.CopyWithoutDescriptions(from, text, source)
@@ -51,5 +59,27 @@ func importSpec(cmd *cobra.Command, from, out, source string) error {
 	if err := os.MkdirAll(filepath.Dir(out), 0o755); err != nil {
 		return err
 	}
-	return os.WriteFile(out, text, 0o644)
+	return textfile.Replace(out, text)
+}
+
+// checkImportOutput returns an error if out is one of the spec's own files.
+func checkImportOutput(cmd *cobra.Command, from string, text []byte, out string) error {
+	output, err := os.Stat(out)
+	if err != nil || !output.Mode().IsRegular() {
+		return nil //nolint:nilerr // there is nothing to lose
+	}
+	d, err := generator.ParseSpec(from, text)
+	if err != nil {
+		return err
+	}
+	for _, name := range d.Files {
+		input, _ := os.Stat(name) // SameFile is false for nil
+		if stdin, ok := cmd.InOrStdin().(*os.File); ok && name == "-" {
+			input, _ = stdin.Stat()
+		}
+		if os.SameFile(input, output) {
+			return fmt.Errorf("%s is part of the input, and would lose its descriptions; choose another file with --out", out)
+		}
+	}
+	return nil
 }

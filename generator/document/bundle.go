@@ -3,6 +3,7 @@ package document
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -73,6 +74,7 @@ func (d *Document) bundle() {
 		d.Root.object("components").object(sections[c.valueType]).Set(c.name, c.node)
 	}
 	d.copies = b.copies
+	d.Files = slices.Sorted(maps.Keys(b.files.byName))
 }
 
 // registerComponents records the main file's components. A component that is just a $ref to another

@@ -25,6 +25,8 @@ type Document struct {
 	File   string // name of the file, for messages
 	SHA256 string // digest of the file, in hexadecimal
 	Root   *Node
+	// Files lists File and the files that Load read for its references.
+	Files []string
 	// UnmatchedTargets joins an error for each overlay target that matched nothing, or is nil.
 	UnmatchedTargets error
 
