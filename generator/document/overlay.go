@@ -162,7 +162,7 @@ func (d *Document) selectNodes(query *Node) ([]*Node, *Error) {
 	if query.loadErr != nil {
 		return nil, query.loadErr
 	}
-	path, err := jsonpath.Parse(bracketHyphenatedNames(strings.TrimSpace(query.Str())))
+	path, err := queryParser.Parse(bracketHyphenatedNames(strings.TrimSpace(query.Str())))
 	if err != nil {
 		example := "$.paths['/v1/config'].get"
 		// Older tools use this syntax to compare each element of a list.

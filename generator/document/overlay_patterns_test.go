@@ -1,0 +1,40 @@
+package document_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/onceberg/onceberg/generator/document"
+)
+
+func TestOverlayPatterns(t *testing.T) {
+	t.Parallel()
+	const spec = "openapi: 3.1.0\npaths: {/a: {get: {summary: a}}, /ax: {get: {summary: ax}}, /b: {get: {summary: b}}, /xb: {get: {summary: xb}}}"
+	for filter, want := range map[string]string{
+		"match(@.get.summary, 'a|b')":    "/ax /xb",
+		"match(@.get.summary, '^a.*$')":  "/b /xb",
+		"search(@.get.summary, '^a|^b')": "/xb",
+		"search(@.get.summary, 'b$')":    "/a /ax",
+		"search(@.get.summary, 'x')":     "/a /b",
+	} {
+		overlay := filepath.Join(t.TempDir(), "overlay.yaml")
+		text := fmt.Appendf(nil, "{overlay: 1.0.0, actions: [{target: %q, remove: true}]}", "$.paths[?"+filter+"]")
+		if err := os.WriteFile(overlay, text, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		d, _, err := document.LoadWithOverlays("api.yaml", []byte(spec), []string{overlay})
+		if err != nil {
+			t.Fatal(err)
+		}
+		var kept []string
+		for path := range d.PathItems() {
+			kept = append(kept, path)
+		}
+		if got := strings.Join(kept, " "); got != want {
+			t.Errorf("removing %s leaves %s, want %s", filter, got, want)
+		}
+	}
+}
