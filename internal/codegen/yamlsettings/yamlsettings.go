@@ -28,19 +28,25 @@ func Decode(text string, into any) error {
 	if err := textfile.CheckEntries(text, maxEntries); err != nil {
 		return err
 	}
-	var root yaml.Node
-	err := yaml.NewDecoder(strings.NewReader(text)).Decode(&root)
-	if errors.Is(err, io.EOF) {
-		return nil
+	decoder := yaml.NewDecoder(strings.NewReader(text))
+	for isFirst := true; ; {
+		var root yaml.Node
+		switch err := decoder.Decode(&root); {
+		case errors.Is(err, io.EOF):
+			return nil
+		case err != nil:
+			line, problem := yamlhint.Locate(text, err)
+			return fmt.Errorf("line %d: invalid YAML: %s", line, problem)
+		case root.Content[0].ShortTag() == "!!null": // a file may end with "---"
+			continue
+		case !isFirst:
+			return fmt.Errorf(`line %d: the file contains more than one YAML document; remove the "---"`, root.Line)
+		}
+		if err := decodeNode(&root, into); err != nil {
+			return fmt.Errorf("%w%s", err, yamlhint.For(text))
+		}
+		isFirst = false
 	}
-	if err != nil {
-		line, problem := yamlhint.Locate(text, err)
-		return fmt.Errorf("line %d: invalid YAML: %s", line, problem)
-	}
-	if err := decodeNode(&root, into); err != nil {
-		return fmt.Errorf("%w%s", err, yamlhint.For(text))
-	}
-	return nil
 }
 
 func decodeNode(root *yaml.Node, into any) (err error) {
