@@ -3,8 +3,8 @@ spec: spec/rest-catalog-open-api.yaml
 out: generated
 package: generated
 
-# Clients send an Idempotency-Key with createView, even though the spec doesn't declare one.
-also: [createView]
+# The catalog server validates requests itself.
+validate: false
 
 # The catalog server parses these schemas itself, so they stay raw JSON.
 raw:

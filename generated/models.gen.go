@@ -15,7 +15,7 @@ type AndOrPredicate struct {
 	Left                 Predicate                  `json:"left"`
 	Right                Predicate                  `json:"right"`
 	Type                 AndOrPredicateType         `json:"type"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type AndOrPredicateType string
@@ -30,7 +30,7 @@ type Apply struct {
 	Arguments            []FunctionArgument         `json:"arguments"`
 	Function             ApplyFunction              `json:"function"`
 	Type                 ApplyType                  `const:"apply" json:"type"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type ApplyFunction struct {
@@ -42,7 +42,7 @@ type ApplyFunctionObject struct {
 
 	// Identifier identifies an object in the catalog by a list of levels, outermost first.
 	Identifier           CatalogObjectIdentifier    `json:"identifier"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type ApplyFunctionString = string
@@ -57,7 +57,7 @@ const (
 type AsyncPlanningResult struct {
 	PlanID               string                     `json:"plan-id"`
 	Status               PlanStatus                 `const:"submitted" json:"status"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type BinaryTypeValue = string
@@ -70,7 +70,7 @@ type CatalogConfig struct {
 	Endpoints              []string                   `json:"endpoints,omitzero"`
 	IdempotencyKeyLifetime *string                    `json:"idempotency-key-lifetime,omitempty"`
 	Overrides              map[string]string          `json:"overrides"`
-	AdditionalProperties   map[string]json.RawMessage `json:"-"`
+	AdditionalProperties   map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 // CatalogObjectIdentifier identifies an object in the catalog by a list of levels, outermost first.
@@ -83,7 +83,7 @@ type CommitReport struct {
 	SequenceNumber       int64                      `json:"sequence-number"`
 	SnapshotID           int64                      `json:"snapshot-id"`
 	TableName            string                     `json:"table-name"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 // CommitTableRequest contains changes to a table, and the requirements for them.
@@ -94,7 +94,7 @@ type CommitTableResponse struct {
 	// Metadata is the complete state of a table, as in its metadata file.
 	Metadata             TableMetadata              `json:"metadata" null:"false"`
 	MetadataLocation     string                     `json:"metadata-location"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 // CommitTransactionRequest contains changes to several tables that are committed together.
@@ -110,7 +110,7 @@ type ComparisonPredicate struct {
 	Term                 *Term                      `json:"term,omitempty"`
 	Type                 ComparisonPredicateType    `json:"type"`
 	Value                *Literal                   `json:"value,omitempty"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type ComparisonPredicateType string
@@ -133,7 +133,7 @@ type CompletedPlanningResult struct {
 	PlanTasks            []PlanTask                 `json:"plan-tasks,omitzero"`
 	Status               PlanStatus                 `const:"completed" json:"status"`
 	StorageCredentials   []StorageCredential        `json:"storage-credentials,omitzero"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type CompletedPlanningWithIDResult struct {
@@ -143,7 +143,7 @@ type CompletedPlanningWithIDResult struct {
 	PlanTasks            []PlanTask                 `json:"plan-tasks,omitzero"`
 	Status               PlanStatus                 `const:"completed" json:"status"`
 	StorageCredentials   []StorageCredential        `json:"storage-credentials,omitzero"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type CountMap struct {
@@ -155,7 +155,7 @@ type CountMap struct {
 type CounterResult struct {
 	Unit                 string                     `json:"unit"`
 	Value                int64                      `json:"value"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 // CreateNamespaceRequest contains the name and properties of a new namespace.
@@ -165,7 +165,7 @@ type CreateNamespaceRequest struct {
 
 	// Properties defaults to {}.
 	Properties           map[string]string          `json:"properties,omitzero"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 // GetProperties returns Properties, or its default of {} if it is nil.
@@ -183,7 +183,7 @@ type CreateNamespaceResponse struct {
 
 	// Properties defaults to {}.
 	Properties           map[string]string          `json:"properties,omitzero"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 // GetProperties returns Properties, or its default of {} if it is nil.
@@ -209,7 +209,7 @@ type CreateTableRequest struct {
 
 	// WriteOrder defines the order of rows within data files.
 	WriteOrder           SortOrder                  `json:"write-order,omitempty"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 // CreateViewRequest describes a new view.
@@ -223,7 +223,7 @@ type CreateViewRequest struct {
 
 	// ViewVersion is one version of a view's definition.
 	ViewVersion          ViewVersion                `json:"view-version" null:"false"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type DataAccess string
@@ -252,7 +252,7 @@ type DataFile struct {
 	SplitOffsets         []int64                    `json:"split-offsets,omitzero"`
 	UpperBounds          *ValueMap                  `json:"upper-bounds,omitempty"`
 	ValueCounts          *CountMap                  `json:"value-counts,omitempty"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type DataFileContent string
@@ -274,7 +274,7 @@ type DoubleTypeValue = float64
 
 type EmptyPlanningResult struct {
 	Status               PlanStatus                 `json:"status"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type EqualityDeleteFile struct {
@@ -289,7 +289,7 @@ type EqualityDeleteFile struct {
 	SortOrderID          *int64                     `json:"sort-order-id,omitempty"`
 	SpecID               int64                      `json:"spec-id"`
 	SplitOffsets         []int64                    `json:"split-offsets,omitzero"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type EqualityDeleteFileContent string
@@ -305,20 +305,20 @@ type ErrorModel struct {
 	Message              string                     `json:"message"`
 	Stack                []string                   `json:"stack,omitzero"`
 	Type                 string                     `json:"type"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type FailedPlanningResult struct {
 	// Error contains an error's message, type and status.
 	Error                ErrorModel                 `json:"error"`
 	Status               PlanStatus                 `const:"failed" json:"status"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 // Deprecated: the spec marks it as deprecated.
 type FalseExpression struct {
 	Type                 FalseExpressionType        `const:"false" json:"type"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type FalseExpressionType string
@@ -335,7 +335,7 @@ type FetchPlanningResult struct {
 
 type FetchScanTasksRequest struct {
 	PlanTask             PlanTask                   `json:"plan-task"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 // FetchScanTasksResult contains the scan tasks of a plan task.
@@ -358,7 +358,7 @@ type FileScanTask struct {
 	DataFile             DataFile                   `json:"data-file"`
 	DeleteFileReferences []int64                    `json:"delete-file-references,omitzero"`
 	ResidualFilter       *Predicate                 `json:"residual-filter,omitempty"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type FixedTypeValue = string
@@ -387,7 +387,7 @@ type FunctionDefinition struct {
 	ReturnType           FunctionDataType            `json:"return-type"`
 	SpecificName         *string                     `json:"specific-name,omitempty"`
 	Versions             []FunctionDefinitionVersion `json:"versions"`
-	AdditionalProperties map[string]json.RawMessage  `json:"-"`
+	AdditionalProperties map[string]json.RawMessage  `json:"-" absent:"kept"`
 }
 
 // GetReturnNullable returns ReturnNullable, or its default of true if it is nil.
@@ -409,7 +409,7 @@ const (
 type FunctionDefinitionLogEntry struct {
 	DefinitionVersions   []FunctionDefinitionVersionRef `json:"definition-versions"`
 	TimestampMs          int64                          `json:"timestamp-ms"`
-	AdditionalProperties map[string]json.RawMessage     `json:"-"`
+	AdditionalProperties map[string]json.RawMessage     `json:"-" absent:"kept"`
 }
 
 type FunctionDefinitionVersion struct {
@@ -421,7 +421,7 @@ type FunctionDefinitionVersion struct {
 	Representations      []FunctionRepresentation              `json:"representations"`
 	TimestampMs          int64                                 `json:"timestamp-ms"`
 	VersionID            int64                                 `json:"version-id"`
-	AdditionalProperties map[string]json.RawMessage            `json:"-"`
+	AdditionalProperties map[string]json.RawMessage            `json:"-" absent:"kept"`
 }
 
 // GetDeterministic returns Deterministic, or its default of false if it is nil.
@@ -451,13 +451,13 @@ const (
 type FunctionDefinitionVersionRef struct {
 	DefinitionID         string                     `json:"definition-id"`
 	VersionID            int64                      `json:"version-id"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type FunctionListType struct {
 	Element              FunctionDataType           `json:"element"`
 	Type                 FunctionListTypeType       `const:"list" json:"type"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type FunctionListTypeType string
@@ -471,7 +471,7 @@ type FunctionMapType struct {
 	Key                  FunctionDataType           `json:"key"`
 	Type                 FunctionMapTypeType        `const:"map" json:"type"`
 	Value                FunctionDataType           `json:"value"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type FunctionMapTypeType string
@@ -492,7 +492,7 @@ type FunctionMetadata struct {
 
 	// Secure defaults to false.
 	Secure               *bool                      `json:"secure,omitempty"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 // GetSecure returns Secure, or its default of false if it is nil.
@@ -507,7 +507,7 @@ type FunctionParameter struct {
 	Doc                  *string                    `json:"doc,omitempty"`
 	Name                 string                     `json:"name"`
 	Type                 FunctionDataType           `json:"type"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type FunctionRepresentation struct {
@@ -518,7 +518,7 @@ type FunctionSQLRepresentation struct {
 	Dialect              string                        `json:"dialect"`
 	SQL                  string                        `json:"sql"`
 	Type                 FunctionSQLRepresentationType `const:"sql" json:"type"`
-	AdditionalProperties map[string]json.RawMessage    `json:"-"`
+	AdditionalProperties map[string]json.RawMessage    `json:"-" absent:"kept"`
 }
 
 type FunctionSQLRepresentationType string
@@ -531,13 +531,13 @@ const (
 type FunctionStructField struct {
 	Name                 string                     `json:"name"`
 	Type                 FunctionDataType           `json:"type"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type FunctionStructType struct {
 	Fields               []FunctionStructField      `json:"fields"`
 	Type                 FunctionStructTypeType     `const:"struct" json:"type"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type FunctionStructTypeType string
@@ -554,7 +554,7 @@ type GetNamespaceResponse struct {
 
 	// Properties defaults to {}.
 	Properties           nullable.Nullable[map[string]string] `json:"properties,omitempty"`
-	AdditionalProperties map[string]json.RawMessage           `json:"-"`
+	AdditionalProperties map[string]json.RawMessage           `json:"-" absent:"kept"`
 }
 
 // GetProperties returns Properties, or its default of {} if it is nil.
@@ -568,7 +568,7 @@ func (t GetNamespaceResponse) GetProperties() nullable.Nullable[map[string]strin
 type IDReference struct {
 	ID                   int64                      `json:"id"`
 	Type                 IDReferenceType            `const:"reference" json:"type"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type IDReferenceType string
@@ -614,7 +614,7 @@ type LiteralObject struct {
 	DataType             *PrimitiveType             `json:"data-type,omitempty"`
 	Type                 LiteralObjectType          `const:"literal" json:"type"`
 	Value                PrimitiveTypeValue         `json:"value"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type LiteralObjectType string
@@ -634,7 +634,7 @@ type LiteralsObject struct {
 	DataType             PrimitiveType              `json:"data-type"`
 	Type                 LiteralsObjectType         `const:"literals" json:"type"`
 	Values               []PrimitiveTypeValue       `json:"values"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type LiteralsObjectType string
@@ -647,13 +647,13 @@ const (
 // LoadCredentialsResponse contains new credentials for a table's files.
 type LoadCredentialsResponse struct {
 	StorageCredentials   []StorageCredential        `json:"storage-credentials"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type LoadFunctionResult struct {
 	Metadata             FunctionMetadata           `json:"metadata"`
 	MetadataLocation     *string                    `json:"metadata-location,omitempty"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 // LoadTableResult contains a table's metadata, the path of its metadata file, and the settings to
@@ -666,7 +666,7 @@ type LoadTableResult struct {
 	MetadataLocation     nullable.Nullable[string]  `json:"metadata-location,omitempty"`
 	RemoteSigningConfig  *RemoteSigningConfig       `json:"remote-signing-config,omitempty"`
 	StorageCredentials   []StorageCredential        `json:"storage-credentials,omitzero"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type LoadTableSnapshots string
@@ -685,7 +685,7 @@ type LoadViewResult struct {
 	// Metadata is the complete state of a view, as in its metadata file.
 	Metadata             ViewMetadata               `json:"metadata" null:"false"`
 	MetadataLocation     string                     `json:"metadata-location"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type LongTypeValue = int64
@@ -701,7 +701,7 @@ type MultiValuedMap map[string][]string
 type NamedReference struct {
 	Name                 string                     `json:"name"`
 	Type                 NamedReferenceType         `const:"reference" json:"type"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type NamedReferenceType string
@@ -717,7 +717,7 @@ type Namespace = []string
 type NotPredicate struct {
 	Child                Predicate                  `json:"child"`
 	Type                 NotPredicateType           `const:"not" json:"type"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type NotPredicateType string
@@ -856,7 +856,7 @@ type PositionDeleteFile struct {
 	SortOrderID          *int64                     `json:"sort-order-id,omitempty"`
 	SpecID               int64                      `json:"spec-id"`
 	SplitOffsets         []int64                    `json:"split-offsets,omitzero"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type PositionDeleteFileContent string
@@ -889,7 +889,7 @@ type RegisterTableRequest struct {
 
 	// Overwrite defaults to false.
 	Overwrite            *bool                      `json:"overwrite,omitempty"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 // GetOverwrite returns Overwrite, or its default of false if it is nil.
@@ -904,7 +904,7 @@ func (t RegisterTableRequest) GetOverwrite() bool {
 type RegisterViewRequest struct {
 	MetadataLocation     string                     `json:"metadata-location"`
 	Name                 string                     `json:"name"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type RemoteSignRequest struct {
@@ -915,7 +915,7 @@ type RemoteSignRequest struct {
 	Provider             *string                    `json:"provider,omitempty"`
 	Region               string                     `json:"region"`
 	URI                  string                     `json:"uri"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type RemoteSignRequestMethod string
@@ -934,7 +934,7 @@ const (
 type RemoteSignResult struct {
 	Headers              MultiValuedMap             `json:"headers"`
 	URI                  string                     `json:"uri"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type RemoteSigningConfig struct {
@@ -950,7 +950,7 @@ type RenameTableRequest struct {
 
 	// Source identifies a table or view by its namespace and name.
 	Source               TableIdentifier            `json:"source"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 // ReportMetricsRequest contains a scan report or a commit report.
@@ -968,7 +968,7 @@ type ScanReport struct {
 	SchemaID             int64                      `json:"schema-id"`
 	SnapshotID           int64                      `json:"snapshot-id"`
 	TableName            string                     `json:"table-name"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type ScanTasks struct {
@@ -987,7 +987,7 @@ type SetPredicate struct {
 	Term                 *Term                      `json:"term,omitempty"`
 	Type                 SetPredicateType           `json:"type"`
 	Values               Literals                   `json:"values"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type SetPredicateType string
@@ -1005,7 +1005,7 @@ type SortOrder = json.RawMessage
 type StorageCredential struct {
 	Config               map[string]string          `json:"config"`
 	Prefix               string                     `json:"prefix"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type StringTypeValue = string
@@ -1016,7 +1016,7 @@ type TableIdentifier struct {
 
 	// Namespace is the name of a namespace: a list of levels, outermost first.
 	Namespace            Namespace                  `json:"namespace"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 // TableMetadata is the complete state of a table, as in its metadata file.
@@ -1036,7 +1036,7 @@ type TimerResult struct {
 	Count                int64                      `json:"count"`
 	TimeUnit             string                     `json:"time-unit"`
 	TotalDuration        int64                      `json:"total-duration"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type TimestampNanoTypeValue = string
@@ -1067,7 +1067,7 @@ type TransformTerm struct {
 	Term                 TermReference              `json:"term"`
 	Transform            Transform                  `json:"transform"`
 	Type                 TransformTermType          `const:"transform" json:"type"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type TransformTermType string
@@ -1080,7 +1080,7 @@ const (
 // Deprecated: the spec marks it as deprecated.
 type TrueExpression struct {
 	Type                 TrueExpressionType         `const:"true" json:"type"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type TrueExpressionType string
@@ -1097,7 +1097,7 @@ type UnaryPredicate struct {
 	// Deprecated: the spec marks it as deprecated.
 	Term                 *Term                      `json:"term,omitempty"`
 	Type                 UnaryPredicateType         `json:"type"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type UnaryPredicateType string
@@ -1115,7 +1115,7 @@ type UnregisterTableResult struct {
 	// Metadata is the complete state of a table, as in its metadata file.
 	Metadata             TableMetadata              `json:"metadata" null:"false"`
 	MetadataLocation     string                     `json:"metadata-location"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 // UpdateNamespacePropertiesRequest contains the properties to set and the keys to delete.
@@ -1130,7 +1130,7 @@ type UpdateNamespacePropertiesResponse struct {
 	Missing              nullable.Nullable[[]string] `json:"missing,omitempty"`
 	Removed              []string                    `json:"removed"`
 	Updated              []string                    `json:"updated"`
-	AdditionalProperties map[string]json.RawMessage  `json:"-"`
+	AdditionalProperties map[string]json.RawMessage  `json:"-" absent:"kept"`
 }
 
 type ValueExpression struct {

@@ -201,8 +201,8 @@ components:
           items: {required: [line], properties: {line: {$ref: '#/components/schemas/Serial'}}}
 `
 	want := []string{
-		"// A response must set Line. It is required and read-only, and is omitted if nil.",
-		"// A response must set Total. It is required and read-only, and is omitted if nil.",
+		"// A response must set Line. It is required and read-only.",
+		"// A response must set Total. It is required and read-only.",
 	}
 	for _, from := range []generator.DocComments{generator.FromSpec, generator.NoComments} {
 		c := commentsConfig(t, from, "")

@@ -29,11 +29,13 @@ type Config struct {
 	Runtime string `yaml:"runtime"`
 	// Router is echo, echo5 or http, or none to generate only the operations table.
 	Router string `yaml:"router"`
-	// Header is the request header that carries the idempotency key.
+	// Header is the request header that carries the idempotency key. If it is empty, the spec's only
+	// key header is used, or else Idempotency-Key.
 	Header string `yaml:"header"`
 	// Only lists the operations to generate. If it is empty, all are generated.
 	Only []string `yaml:"only"`
-	// Also lists operations that accept a key although the spec does not declare it.
+	// Also lists operations that accept a key although the spec does not declare it. "*" stands for
+	// every mutation that is neither in Except nor safe to repeat.
 	Also []string `yaml:"also"`
 	// Except lists operations that ignore the key although the spec declares it.
 	Except []string `yaml:"except"`
@@ -103,8 +105,9 @@ func DefaultConfig() Config {
 		Package:     "generated",
 		Runtime:     "github.com/onceberg/onceberg/runtime",
 		Router:      "echo",
-		Header:      "Idempotency-Key",
 		DocComments: FromSpec,
+
+		ValidateRequests: true,
 	}
 }
 
@@ -149,7 +152,7 @@ func (c Settings) checkValues() error {
 		return fmt.Errorf("package: %q is not a valid Go package name", c.Package)
 	case !slices.Contains([]string{"echo", "echo5", "http", setting.RouterNone}, c.Router):
 		return fmt.Errorf("router: %q is not one of echo, echo5, http, none", c.Router)
-	case !headerName.MatchString(c.Header):
+	case c.Header != "" && !headerName.MatchString(c.Header):
 		return fmt.Errorf("header: %q is not a valid header name", c.Header)
 	case c.DocComments != FromSpec && c.DocComments != FromSummaries && c.DocComments != NoComments:
 		return fmt.Errorf("doc-comments: %q is not one of spec, summaries, none", c.DocComments)

@@ -12,7 +12,6 @@
 package generator
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -37,9 +36,12 @@ type Analysis struct {
 	Plan     *plan.Plan
 	Warnings []string // non-fatal problems, one line for each place; see also BriefWarnings
 
-	causes    map[string]cause // by line in Warnings; only for problems with a place in the spec
-	config    Settings
-	isIceberg bool // describes the whole spec, including the operations that Config.Only omits
+	causes map[string]cause // by line in Warnings; only for problems with a place in the spec
+	config Settings
+	header string // of the key
+
+	// These describe the whole spec, including the operations that Config.Only omits.
+	isIceberg, declaresKeys bool
 }
 
 // Source reports where the settings for this analysis came from.
@@ -127,6 +129,9 @@ func analyze(spec []byte, c Settings, allowMissing bool) (*Analysis, error) {
 		return nil, err
 	}
 	a := &Analysis{Read: read, config: c, isIceberg: icebergspec.Matches(read)}
+	if err := a.chooseHeader(); err != nil {
+		return nil, err
+	}
 	a.removeStaleEntries()
 	a.config.Rules = a.selectedRules()
 	missing := a.removeUnlistedOperations()
@@ -175,7 +180,7 @@ func (a *Analysis) repair() (repair.Result, error) {
 		return repair.Result{}, c.Source.NameInError(err)
 	}
 	a.Repairs = result.Repairs
-	collisions := collision.ParameterWarnings(a.Repaired, cmp.Or(c.Header, plan.DefaultHeader), c.Source)
+	collisions := collision.ParameterWarnings(a.Repaired, a.header, c.Source)
 	result.Warnings = append(result.Warnings, collisions...)
 	return result, nil
 }
@@ -190,10 +195,12 @@ func (a *Analysis) simplified() *document.Document {
 // plan sets a.Plan.
 func (a *Analysis) plan(skipInvalidRules bool) (err error) {
 	c := a.config
+	isTableOnly := c.Router == setting.RouterNone
 	a.Plan, err = plan.Build(a.simplified(), a.Repaired, plan.Options{
-		Header: c.Header, Also: c.Also, Except: c.Except, SecretFields: c.SecretFields, StoredFields: c.StoredFields,
+		Header: a.header, DeclaresKeys: a.declaresKeys, Also: c.Also, Except: c.Except,
+		SecretFields: c.SecretFields, StoredFields: c.StoredFields,
 		ComparedHeaders: c.ComparedHeaders, IgnoredHeaders: c.IgnoredHeaders, Rules: c.Rules, SkipInvalidRules: skipInvalidRules,
-		Validate: c.ValidateRequests, Raw: c.Raw, Optional: c.Optional, TableOnly: c.Router == setting.RouterNone, Source: c.Source,
+		Validate: c.ValidateRequests && !isTableOnly, Raw: c.Raw, Optional: c.Optional, TableOnly: isTableOnly, Source: c.Source,
 	})
 	return err
 }

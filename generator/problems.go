@@ -1,8 +1,8 @@
 package generator
 
 import (
-	"cmp"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -23,7 +23,7 @@ func (a *Analysis) removeStaleEntries() {
 		schemas = append(schemas, name)
 	}
 	c := &a.config
-	c.Also = a.keepEntries("also", c.Also, requireName("also", "operation", operations))
+	c.Also = a.keepEntries("also", c.Also, requireName("also", "operation", append(operations, plan.AllMutations)))
 	c.Except = a.keepEntries("except", c.Except, requireName("except", "operation", operations))
 	c.Raw = a.keepEntries("raw", c.Raw, requireName("raw", "schema", schemas))
 	c.Optional = a.keepEntries("optional", c.Optional, func(entry string) error { return repair.CheckOptional(a.Read, entry) })
@@ -68,7 +68,7 @@ func (a *Analysis) removeUnlistedOperations() error {
 	}
 	isUnlisted := func(id string) bool { return !slices.Contains(c.Only, id) }
 	a.warnAboutUnlistedKeys()
-	c.Also = slices.DeleteFunc(c.Also, isUnlisted)
+	c.Also = slices.DeleteFunc(c.Also, func(id string) bool { return id != plan.AllMutations && isUnlisted(id) })
 	c.Except = slices.DeleteFunc(c.Except, isUnlisted)
 	missing := slices.Clone(c.Only)
 	for p, op := range a.Read.Operations() {
@@ -98,8 +98,7 @@ func (a *Analysis) removeUnlistedOperations() error {
 // serves them with handwritten code.
 func (a *Analysis) warnAboutUnlistedKeys() {
 	c := a.config
-	header := cmp.Or(c.Header, plan.DefaultHeader)
-	isKey := func(parameter *document.Node) bool { return a.Read.IsHeader(parameter, header) }
+	isKey := func(parameter *document.Node) bool { return a.Read.IsHeader(parameter, a.header) }
 	var unlisted []string
 	for p, op := range a.Read.Operations() {
 		id := op.Get("operationId").Str()
@@ -114,7 +113,7 @@ func (a *Analysis) warnAboutUnlistedKeys() {
 	if len(unlisted) > 0 {
 		a.Warnings = append(a.Warnings, fmt.Sprintf("%s: these operations declare %s but are not generated, so their keys are ignored: %s; "+
 			"list each under %s, or under %s if you do not serve it",
-			c.Source.Name("only"), header, strings.Join(unlisted, ", "), c.Source.Where("only"), c.Source.Where("except")))
+			c.Source.Name("only"), http.CanonicalHeaderKey(a.header), strings.Join(unlisted, ", "), c.Source.Where("only"), c.Source.Where("except")))
 	}
 }
 

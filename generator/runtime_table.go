@@ -25,10 +25,15 @@ func (c Config) runtimeDir() string {
 	return dir
 }
 
-// Write writes the files from Render to Config.Out. For onceberg's own generated package, it
-// also writes package runtime's operations table, and adds a warning to a if the files lack
-// names that cmd/server needs.
+// Write writes the files from Render to Config.Out, unless they would give a name in the existing
+// ones another meaning. For onceberg's own generated package, it also writes package runtime's
+// operations table, and adds a warning to a if the files lack names that cmd/server needs.
 func (a *Analysis) Write(files []emit.File) error {
+	// The clients of operations under also don't get the header's name from the spec.
+	keepsHeader := a.config.Header == "" && len(a.config.Also) > 0
+	if err := emit.CheckRebinding(a.config.Out, files, keepsHeader); err != nil {
+		return a.config.Source.NameInError(err)
+	}
 	dir := a.config.runtimeDir()
 	if dir == "" {
 		return emit.Write(a.config.Out, files)

@@ -39,6 +39,9 @@ type Error struct {
 	// RetryAfter is sent in the Retry-After header, rounded up to whole seconds. Zero omits the
 	// header.
 	RetryAfter time.Duration
+	// Header is added to the response. A replay repeats Location, ETag and the headers that the
+	// spec declares.
+	Header http.Header
 	// NotApplied asserts that the request changed nothing despite a 5xx Status, so a retry runs as
 	// a first request. On a commit's 4xx, it also asserts that no expired snapshot hides an earlier
 	// application of the commit.

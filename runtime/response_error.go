@@ -1,18 +1,22 @@
 package runtime
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
 	"runtime/debug"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
+	"github.com/onceberg/onceberg/runtime/internal/gotype"
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
@@ -28,6 +32,10 @@ func toError(err error) *Error {
 	case errors.As(err, &own) && own == nil:
 		e.Cause = errors.New("the error is a nil *runtime.Error")
 	case own != nil:
+		if _, err := marshalErrorBody(own.Body); errors.Is(err, gotype.ErrUnset) { // as for a result
+			e.Cause = fmt.Errorf("encoding the body of a %d: %w", own.Status, err)
+			break
+		}
 		*e = *own
 		if own.Cause == nil && error(own) != err { //nolint:errorlint // is err a wrapper of own?
 			e.Cause = err
@@ -45,6 +53,9 @@ func writeError(w http.ResponseWriter, r *http.Request, op *Operation, e *Error)
 	header := w.Header()
 	for _, name := range []string{"Content-Length", "ETag", "Etag", "Location"} {
 		delete(header, name)
+	}
+	for name, values := range e.Header {
+		header[http.CanonicalHeaderKey(name)] = slices.Clone(values)
 	}
 	if e.RetryAfter > 0 {
 		seconds := (e.RetryAfter + time.Second - 1) / time.Second
@@ -180,11 +191,25 @@ func encodeError(r *http.Request, op *Operation, e *Error) (mediaType string, te
 		body = problem{"about:blank", http.StatusText(e.Status), e.Status, e.Message}
 	}
 	if body != nil {
-		text, err := jsoncodec.Marshal(body)
+		text, err := marshalErrorBody(body)
 		if err == nil {
 			return cmp.Or(e.MediaType, format.mediaType, "application/json"), op.filter(e.Status, text)
 		}
 		log.ErrorContext(r.Context(), "cannot encode an error response body", slog.Any("cause", err))
 	}
 	return "application/json", errorBody(r, op, e)
+}
+
+// marshalErrorBody encodes a body like a function's result, but also validates any raw JSON in it.
+func marshalErrorBody(body any) ([]byte, error) {
+	if body == nil {
+		return nil, nil
+	}
+	parts, err := jsoncodec.MarshalBody(body)
+	if err != nil {
+		return nil, err
+	}
+	var text bytes.Buffer
+	err = json.Compact(&text, bytes.Join(parts, nil))
+	return text.Bytes(), err
 }

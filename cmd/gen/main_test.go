@@ -176,6 +176,43 @@ func TestImport(t *testing.T) {
 	}
 }
 
+func TestImportKeepsItsInput(t *testing.T) {
+	t.Parallel()
+	files := map[string]string{
+		"api.yaml":  "openapi: 3.1.0\npaths: {/a: {$ref: item.yaml}}\n",
+		"item.yaml": "get: {description: Handwritten}\n",
+	}
+	dir := saveFiles(t, files)
+	spec := filepath.Join(dir, "api.yaml")
+	if err := os.Link(spec, filepath.Join(dir, "link.yaml")); err != nil {
+		t.Fatal(err)
+	}
+	for _, out := range []string{"api.yaml", "link.yaml", "item.yaml"} {
+		r := gen("", "import", "--from", spec, "--source", "x", "--out", filepath.Join(dir, out))
+		if r.code != exitError || !strings.Contains(r.stderr, out+" is part of the input") {
+			t.Errorf("gen import --out %s = %+v, want a refusal", out, r)
+		}
+	}
+	single := filepath.Join(saveFiles(t, map[string]string{"a.yaml": "openapi: 3.1.0\npaths: {/a: {get: {}}}\n"}), "a.yaml")
+	stdin, err := os.Open(single)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer stdin.Close()
+	var stderr strings.Builder
+	if code := run([]string{"import", "--from", "-", "--source", "x", "--out", single}, stdin, &stderr, &stderr); !strings.Contains(stderr.String(), "part of the input") {
+		t.Errorf("gen import from a redirect of its output = %d, %s; want a refusal", code, &stderr)
+	}
+	for name, want := range files {
+		if got, err := os.ReadFile(filepath.Join(dir, name)); string(got) != want {
+			t.Errorf("%s = %q, %v; want it unchanged", name, got, err)
+		}
+	}
+	if r := gen("", "import", "--from", spec, "--source", "x", "--out", "-", "--overlays", "o.yaml"); !strings.Contains(r.stderr, "no flag --overlays") {
+		t.Errorf("gen import --overlays = %+v, want an error", r)
+	}
+}
+
 func TestDiff(t *testing.T) {
 	t.Parallel()
 	spec, err := os.ReadFile(payments)
@@ -387,6 +424,7 @@ func TestWarnings(t *testing.T) {
 	const useHeader = "declares X-Idempotency-Key rather than Idempotency-Key, so a retry with that header runs again; set --header X-Idempotency-Key\n"
 	const twoHeaders = "    post: {operationId: a, " + key + "}\n    put: {operationId: b, " + prefixed + "}\n"
 	const renameHeader = "X-Idempotency-Key rather than Idempotency-Key, so a retry with that header runs again; for b, rename"
+	const chosen = "--header=Idempotency-Key"
 	const undeclared = "no operation declares Idempotency-Key"
 	for name, c := range map[string]struct {
 		item string
@@ -412,18 +450,18 @@ func TestWarnings(t *testing.T) {
 		},
 		"the configuration repeats it": {"    post: {operationId: a, responses: {}, " + key + "}\n", []string{"--also", "a"}, []string{"remove a from --also"}},
 		"only a read has that header":  {"    get: {operationId: a, responses: {}, " + prefixed + "}\n    put: {operationId: b, responses: {}}\n", []string{"--also", "b"}, nil},
-		"the spec prefixes the header": {"    post: {operationId: a, responses: {}, " + prefixed + "}\n", nil, []string{useHeader}},
-		"also doesn't hide the prefix": {"    post: {operationId: a, responses: {}, " + prefixed + "}\n", []string{"--also", "a"}, []string{useHeader}},
+		"the spec prefixes the header": {"    post: {operationId: a, responses: {}, " + prefixed + "}\n", []string{chosen}, []string{useHeader}},
+		"also doesn't hide the prefix": {"    post: {operationId: a, responses: {}, " + prefixed + "}\n", []string{chosen, "--also", "a"}, []string{useHeader}},
 		"also leaves others without a key": {
 			"    post: {operationId: a, responses: {}}\n    put: {operationId: b, responses: {}, " + prefixed + "}\n    patch: {operationId: c, responses: {}}\n",
-			[]string{"--also", "a"},
+			[]string{chosen, "--also", "a"},
 			[]string{useHeader, "runs them again: c;"},
 		},
 		"another spelling": {
-			"    parameters: [{name: idempotence_key, in: header}]\n    post: {operationId: a}\n", nil, []string{"set --header idempotence_key\n"},
+			"    parameters: [{name: idempotence_key, in: header}]\n    post: {operationId: a}\n", []string{chosen}, []string{"set --header idempotence_key\n"},
 		},
-		"two headers":            {twoHeaders, nil, []string{renameHeader}},
-		"two headers and also":   {twoHeaders, []string{"--also", "b"}, []string{renameHeader}},
+		"two headers":            {twoHeaders, []string{chosen}, []string{renameHeader}},
+		"two headers and also":   {twoHeaders, []string{chosen, "--also", "b"}, []string{renameHeader}},
 		"two headers and except": {twoHeaders, []string{"--except", "b"}, nil},
 		"only leaves out every key": {
 			"    post: {operationId: a, " + key + "}\n    put: {operationId: b}\n",
@@ -431,7 +469,7 @@ func TestWarnings(t *testing.T) {
 			[]string{"nothing listed under --only declares"},
 		},
 		"header names the prefixed one": {"    post: {operationId: a, responses: {}, " + prefixed + "}\n", []string{"--header", "x-idempotency-key"}, nil},
-		"the spec has both headers":     {"    " + prefixed + "\n    post: {operationId: a, responses: {}, " + key + "}\n", nil, nil},
+		"the spec has both headers":     {"    " + prefixed + "\n    post: {operationId: a, responses: {}, " + key + "}\n", []string{chosen}, nil},
 		"its header has another name":   {"    post: {operationId: a, responses: {}, " + key + "}\n", []string{"--header", "Request-Id"}, []string{"declares idempotency-key rather than Request-Id"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -450,16 +488,6 @@ func TestWarnings(t *testing.T) {
 				}
 			}
 		})
-	}
-}
-
-func TestSettingsForJavaClient(t *testing.T) {
-	t.Parallel()
-	args := []string{"--spec", icebergSpec, "--out", t.TempDir(), "--only", "createView,dropView"}
-	const hint = "Java client sends one and retries; list it under --also\n"
-	plain, complete := gen("", args...), gen("", append(args, "--also", "createView")...)
-	if !strings.Contains(plain.stderr, hint) || complete.code != exitOK || strings.Contains(complete.stderr, hint) {
-		t.Errorf("gen = %+v without --also and %+v with it, want the Java client hint only in the first", plain, complete)
 	}
 }
 

@@ -64,7 +64,6 @@ func TestHeavyMessagesNameFlagOrKey(t *testing.T) {
 		{analysing + " diff", extended, "", "", "set --router none", `set "router: none" in FILE`},
 		{analysing + " diff", secret, "", "", "under --stored-fields", "under stored-fields in FILE\n"},
 		{"report diff", iceberg, "only", "[a]", "under --rules\n", "under rules in FILE\n"},
-		{"generate", iceberg, "only", "[createView,dropView]", "list it under --also\n", "list it under also in FILE\n"},
 		{"generate report", unkeyed, "", "", "under --also, or set --header to", "under also in FILE, or set header in FILE to"},
 		{"generate report", mixed, "", "", "under --also to add the key, or under --except to", "under also in FILE to add the key, or under except in FILE to"},
 		{"check", keyed, "", "", `run "gen generate" with the same flags`, `run "go generate ./..."`},

@@ -19,19 +19,6 @@ func manualBlocks(t *testing.T, page, heading string) (blocks []string) {
 	return blocks
 }
 
-func TestDocumentedOverlayDecodesForm(t *testing.T) {
-	t.Parallel()
-	want, _ := generateFrom(t, map[string]string{"api.yaml": refundsSpec(bodyOf(formType, refundForm))})
-	code, r := generateFrom(t, map[string]string{
-		"api.yaml":     refundsSpec(bodyOf(charsetForm, refundForm)),
-		"overlay.yaml": manualBlocks(t, "overlays.md", "## Decode a form with a charset")[0],
-	})
-	expectWarning(t, r, "", "")
-	if code != want {
-		t.Errorf("the overlay gives\n%s\nwant\n%s", code, want)
-	}
-}
-
 func TestDocumentedOverlayDisablesAllowReserved(t *testing.T) {
 	t.Parallel()
 	const spec = `openapi: 3.0.3
@@ -77,30 +64,5 @@ components:
 	expectWarning(t, r, "", "")
 	if !strings.Contains(code, "type Entries = []Node") || !strings.Contains(code, "Children nullable.Nullable[[]Node]") {
 		t.Errorf("want typed Entries and Children in the generated code, got:\n%s", code)
-	}
-}
-
-func TestDocumentedOverlayAcceptsRawJSON(t *testing.T) {
-	t.Parallel()
-	const binary = "{schema: {type: string, format: binary, contentMediaType: application/octet-stream}}"
-	const warning = "format: binary"
-	for body, want := range map[string]string{
-		bodyOf("application/json", binary):                                                  warning,
-		bodyOf("application/vnd.a+json; charset=utf-8", binary):                             warning,
-		bodyOf("application/json", "{schema: {allOf: [{type: string}, {format: binary}]}}"): warning,
-		bodyOf("application/json", "{schema: {type: string, format: byte}}"):                "",
-		bodyOf("application/octet-stream", binary):                                          "",
-	} {
-		expectWarning(t, reportOn(refundsSpec(body)), want, "")
-		expectWarning(t, reportOn(refundsSpec(body), "--router=none"), "", "")
-	}
-
-	code, r := generateFrom(t, map[string]string{
-		"api.yaml":     refundsSpec(bodyOf("application/json", binary)),
-		"overlay.yaml": manualBlocks(t, "overlays.md", "## Accept a raw JSON body")[0],
-	})
-	expectWarning(t, r, "", "")
-	if !strings.Contains(code, "json.RawMessage") {
-		t.Errorf("want a json.RawMessage body with the overlay, got:\n%s", code)
 	}
 }

@@ -68,7 +68,7 @@ func TestHeavyShippedSettingsFollowTheSpec(t *testing.T) {
 func TestKeylessIcebergMutations(t *testing.T) {
 	t.Parallel()
 	r := gen("", "--spec", icebergSpec, "--out", t.TempDir(), "--router=none")
-	expectWarning(t, r, "warning: createView accepts no", "list it under --also")
+	expectWarning(t, r, "", "")
 
 	const catalog = "openapi: 3.1.0\npaths:\n  /v1/{prefix}/namespaces: {get: {parameters: [{name: prefix, in: path, schema: {type: string}}]}}\n"
 	const moved = catalog + "  /signer: {post: {operationId: signRequest}}\n"
@@ -97,7 +97,7 @@ func TestDiffWarnsOnceAboutLostKeys(t *testing.T) {
 		return gen(strings.Replace(jobs, "Idempotency-Key", header, 1), "diff", old, "-")
 	}
 	expectWarning(t, diffWith("Other"), "for putJob, addJob, so a retry runs each again", "to opt out")
-	expectWarning(t, diffWith("X-Idempotency-Key"), "rather than", "set --header X-Idempotency-Key")
+	expectWarning(t, diffWith("X-Idempotency-Key"), "sends the old header runs again", "choose one with --header")
 }
 
 // orderSpec returns a spec whose request body has one property for each schema. Property a refers
@@ -356,7 +356,7 @@ func TestIgnoredSettingsWarnings(t *testing.T) {
 		"--secret-fields=iban":         "voucher may be stored",
 		"--secret-fields=":             "voucher may be stored",
 		"--secret-fields=iban,voucher": "",
-		"--router=none":                "validate has no effect with --router",
+		"--router=none":                "",
 		"--compared-headers=HOST":      "",
 		"--ignored-headers=Host":       "",
 	} {

@@ -5,8 +5,6 @@ out: ../internal/catalog
 package: catalog
 router: echo
 raw: [TableMetadata, ViewMetadata]
-validate: true
-also: [createView]
 optional: [CreateViewRequest.properties]
 doc-comments: summaries
 summaries: ../../spec/summaries.yaml

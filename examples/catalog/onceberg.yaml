@@ -8,12 +8,6 @@ router: echo
 # Metadata can run to several megabytes, so pass it through as raw JSON instead of decoding it.
 raw: [TableMetadata, ViewMetadata]
 
-# Reject requests that violate the spec's enums, patterns or limits with 400.
-validate: true
-
-# Clients send an Idempotency-Key with createView, even though the spec doesn't declare one.
-also: [createView]
-
 # The spec requires this property, but Iceberg's Java client omits it when it's empty.
 optional: [CreateViewRequest.properties]
 

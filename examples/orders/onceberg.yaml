@@ -1,4 +1,3 @@
 spec: openapi.yaml
 out: internal/api
 package: api
-validate: true

@@ -89,9 +89,8 @@ func (c modelComments) ofField(f *ast.Field) string {
 	text, _, isReadOnly := strings.Cut(text, readOnlyMark)
 	name := f.Names[0].Name
 	text = describe(name, strings.TrimPrefix(text, name+" "), c.summarized)
-	isFilledIn := strings.Contains(f.Tag.Value, `response:"`) || strings.Contains(f.Tag.Value, `const:"`)
-	if isReadOnly && !isFilledIn {
-		text += "\n\nA response must set " + name + ". It is required and read-only, and is omitted if nil."
+	if isReadOnly && !strings.Contains(f.Tag.Value, `const:"`) {
+		text += "\n\nA response must set " + name + ". It is required and read-only."
 	}
 	return withDeprecation(godoc.FromMarkdown(text), isDeprecated)
 }

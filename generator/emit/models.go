@@ -23,6 +23,10 @@ func renderModels(d *document.Document, p *plan.Plan, opts Options) (code string
 	taken := takenNames(d, goNames)
 	unions := markUnions(d, p, taken)
 	markValues(d, p)
+	var keepsAbsent map[string]bool
+	if p.IsIceberg || opts.IsIceberg {
+		keepsAbsent = icebergTypes(d, p)
+	}
 	enums := extractEnums(d)
 	removeUntypedInputs(d, p)
 	addStandInBodies(d, p)
@@ -45,8 +49,9 @@ func renderModels(d *document.Document, p *plan.Plan, opts Options) (code string
 	}
 	operations = make([]operation, len(p.Operations))
 	helpers := template.FuncMap{
-		"union": unions.describe, "declaration": declaration, "getters": fieldGetters, "typeComment": comments.ofType,
-		"constants": func(typeName string) []constant { return enums[typeName] },
+		"union": unions.describe, "getters": fieldGetters, "typeComment": comments.ofType,
+		"declaration": func(t codegen.TypeDefinition) string { return declaration(t, keepsAbsent[t.TypeName]) },
+		"constants":   func(typeName string) []constant { return enums[typeName] },
 	}
 	code, err = oapi.Generate(spec, helpers, codegenConfiguration(), func(op codegen.OperationDefinition) {
 		i := index[op.OperationId]

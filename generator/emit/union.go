@@ -31,6 +31,8 @@ type union struct {
 	// Shape and Mapping are as in plan.Overlap.
 	Shape   string
 	Mapping *plan.Mapping
+	// ResponseShape is the union's entry in plan.Plan.ReadOnlyUnions.
+	ResponseShape string
 	// Parents lists, by discriminator value, the parents that also accept it, nearest first.
 	Parents map[string][]parentLink
 }
@@ -97,7 +99,7 @@ type variant struct {
 // markUnions annotates unions with the extensions that describe reads.
 func markUnions(d *document.Document, p *plan.Plan, taken map[string]bool) unions {
 	d.WalkSchemas(func(at document.Pointer, n *document.Node) {
-		if p.Unions[at] != nil || p.Excluded[at] != nil {
+		if p.Unions[at] != nil || p.Excluded[at] != nil || p.ReadOnlyUnions[at] != "" {
 			n.Set(extension.Union, document.NewString(string(at)))
 			markLiterals(d, n, slices.Concat(p.Unions[at]...))
 		}
@@ -136,6 +138,7 @@ func (all unions) describe(t codegen.TypeDefinition) union {
 	at, _ := extensions[extension.Union].(string)
 	order, _ := extensions[extension.Mapping].([]any)
 	literals, _ := extensions[extension.Literals].(map[string]any)
+	u.ResponseShape = all.plan.ReadOnlyUnions[document.Pointer(at)]
 	planned := all.plan.Unions[document.Pointer(at)]
 	overlap := all.plan.Overlaps[document.Pointer(at)]
 	excluded := all.plan.Excluded[document.Pointer(at)]

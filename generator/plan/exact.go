@@ -26,11 +26,13 @@ type exactBuilder struct {
 	shapeBuilder
 	roots        []string // the shapes that the generated code names
 	hasWriteOnly bool     // anywhere in the spec
+	hasReadOnly  bool
 }
 
 func (b *shapeBuilder) newExactBuilder() *exactBuilder {
 	e := &exactBuilder{shapeBuilder: *b}
 	e.flattener = &flattener{doc: b.doc, opts: Options{Validate: true, Optional: b.opts.Optional}, discriminated: b.discriminated}
+	e.isExact = true
 	e.byName = map[string]Shape{}
 	e.names = map[string]string{}
 	e.warned = map[document.Pointer]bool{}
@@ -41,6 +43,7 @@ func (b *shapeBuilder) newExactBuilder() *exactBuilder {
 	}
 	b.doc.WalkSchemas(func(_ document.Pointer, n *document.Node) {
 		e.hasWriteOnly = e.hasWriteOnly || n.Get("writeOnly").True()
+		e.hasReadOnly = e.hasReadOnly || n.Get("readOnly").True()
 	})
 	return e
 }

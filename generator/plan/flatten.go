@@ -217,12 +217,15 @@ func (s flatSchema) propertyNames() []string {
 
 // required returns the properties that a request must include. readOnly properties are left out,
 // since they appear only in responses.
-func (f *flattener) required(s flatSchema) []string {
+func (f *flattener) required(s flatSchema) []string { return f.requiredIf(s, false) }
+
+// requiredIf returns the required properties that are readOnly, or those that aren't.
+func (f *flattener) requiredIf(s flatSchema, readOnly bool) []string {
 	var names []string
 	for _, part := range s.parts {
 		for _, name := range part.Get("required").Strings() {
 			optional := slices.Contains(f.opts.Optional, componentName(part.at)+"."+name)
-			if !optional && !slices.Contains(names, name) && !f.child(s, "properties", name).isTrue("readOnly") {
+			if !optional && !slices.Contains(names, name) && f.child(s, "properties", name).isTrue("readOnly") == readOnly {
 				names = append(names, name)
 			}
 		}

@@ -41,18 +41,3 @@ func (f *flattener) isFile(at document.Pointer) bool {
 }
 
 func isBinary(s schemaAt) bool { return s.Get("format").Str() == "binary" }
-
-// warnAboutBinaryJSON warns if the media type at the given pointer is JSON with a binary string as
-// its schema, which is how Huma declares raw bodies. Passing it on would change the body's Go type.
-func (b *builder) warnAboutBinaryJSON(at document.Pointer) {
-	if b.opts.TableOnly || !IsJSON(at.Last()) {
-		return
-	}
-	schema := b.shapes.flatten(at.To("schema"))
-	types := b.shapes.types(schema)
-	if slices.Contains(types, "string") && !allows(types, "object") && slices.ContainsFunc(schema.parts, isBinary) {
-		b.warn(at, "a JSON body with format: binary must be a JSON string, so every object gets 400; "+
-			"to get a json.RawMessage, remove the schema's type and format with an overlay (see %s) under %s",
-			manualURL+"overlays.md#accept-a-raw-json-body", b.opts.Source.Where("overlays"))
-	}
-}

@@ -8,6 +8,7 @@ import (
 	"unicode"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/spelling"
 )
 
 // ParameterType selects the Go type of a parameter.
@@ -125,7 +126,7 @@ func (b *builder) newParameter(node *document.Node) Parameter {
 		if in == "query" && !explode {
 			p.Separator = separator
 		}
-		if !b.isList(schema) {
+		if !b.isList(schema) || b.isRawList(schema) {
 			p.Type = AsStrings
 		}
 	}
@@ -247,6 +248,12 @@ func (b *builder) isList(schema *document.Node) bool {
 	return !combinesSchemas && slices.Equal(b.possibleTypes(schema, 0), []string{"array"})
 }
 
+// isRawList reports whether the repairs make a list raw JSON, as they do with a tuple.
+func (b *builder) isRawList(schema *document.Node) bool {
+	ref, _ := schema.Ref()
+	return slices.Contains(b.opts.Raw, componentName(ref)) || slices.ContainsFunc(spelling.RawKeywords, b.read.Resolve(schema).Has)
+}
+
 // possibleTypes returns the non-null JSON types that a schema allows. It infers missing types from
 // enum and const values, and from keywords such as properties.
 func (b *builder) possibleTypes(schema *document.Node, depth int) []string {
@@ -262,7 +269,7 @@ func (b *builder) possibleTypes(schema *document.Node, depth int) []string {
 	if !schema.Has("type") && describesProperties {
 		types = append(types, "object")
 	}
-	if !schema.Has("type") && schema.Has("items") {
+	if !schema.Has("type") && (schema.Has("items") || schema.Has("prefixItems")) {
 		types = append(types, "array")
 	}
 	for _, keyword := range []string{"allOf", "anyOf", "oneOf"} {

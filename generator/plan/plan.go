@@ -37,9 +37,12 @@ type Plan struct {
 	// Excluded lists, for each variant of a union, the properties of other variants that it
 	// forbids. Unions without such properties are omitted.
 	Excluded map[document.Pointer][][]Exclusion
+	// ReadOnlyUnions names the shapes of the unions that may put a required readOnly property into a
+	// response.
+	ReadOnlyUnions map[document.Pointer]string `json:"-"`
 	// ExactShapes, sorted by name, include all limits regardless of Options.Validate. They describe
-	// the variants in Overlaps, idempotency keys, numbers in unparsed inputs, and responses with
-	// writeOnly properties.
+	// the variants in Overlaps, ReadOnlyUnions, idempotency keys, numbers in unparsed inputs, and
+	// responses with writeOnly properties.
 	ExactShapes []Shape
 	// Values holds property constants and defaults, keyed by pointer in the repaired spec.
 	Values map[document.Pointer]Values
@@ -55,8 +58,10 @@ type Options struct {
 	// Header is the case-insensitive name of the idempotency key header. It defaults to
 	// DefaultHeader.
 	Header string
-	// Also lists operations that accept a key although the spec does not declare it. Except
-	// lists operations that ignore keys.
+	// DeclaresKeys is true if the whole spec, before any operations were removed, declares Header.
+	DeclaresKeys bool
+	// Also lists operations that accept a key although the spec does not declare it, or has
+	// AllMutations. Except lists operations that ignore keys.
 	Also, Except []string
 	// SecretFields lists additional response properties and headers that must not be stored.
 	// StoredFields lists names to store even though they look like secrets.
@@ -94,8 +99,6 @@ func Build(original, repaired *document.Document, opts Options) (*Plan, error) {
 		index:       newSecretIndex(original, opts),
 		isIceberg:   icebergspec.Matches(original),
 		headerNames: map[string]bool{},
-
-		checkedForms: map[document.Pointer]bool{},
 	}
 	b.shapes = b.newShapeBuilder()
 	b.exact = b.shapes.newExactBuilder()
@@ -135,6 +138,7 @@ func Build(original, repaired *document.Document, opts Options) (*Plan, error) {
 	p.Shapes = sortShapes(b.shapes.byName)
 	p.Unions = b.shapes.plainUnions()
 	p.Overlaps = b.exact.overlaps(p.Unions)
+	p.ReadOnlyUnions = b.exact.readOnlyUnions()
 	p.Values = b.shapes.propertyValues()
 	p.Excluded = b.shapes.excludedProperties()
 	p.ExactShapes = b.exact.reachable(b.exact.roots...)
@@ -185,6 +189,7 @@ func (b *builder) checkAlsoAndExcept(p *Plan) error {
 		for _, id := range list.ids {
 			op, ok := p.Find(id)
 			switch {
+			case list.key == "also" && id == AllMutations:
 			case !ok:
 				return fmt.Errorf("%s: the spec has no operation %q; %s", name(list.key), id, p.suggestOperation(id))
 			case list.key == "also" && !op.Mutates():

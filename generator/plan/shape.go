@@ -45,6 +45,8 @@ type Shape struct {
 	Limits []Limit
 	// WriteOnly lists the properties that a response must not contain.
 	WriteOnly []string
+	// ReadOnly is as in codec.Shape. It is only set in Plan.ExactShapes.
+	ReadOnly map[string]string `json:",omitempty"`
 }
 
 // Member is the name and shape of an object's property. In Shape.Variants, Name is a discriminator
@@ -66,6 +68,8 @@ type shapeBuilder struct {
 	names  map[string]string // by flatSchema.key
 	warn   func(at document.Pointer, format string, args ...any)
 	warned map[document.Pointer]bool
+
+	isExact bool // builds Plan.ExactShapes
 }
 
 func (b *builder) newShapeBuilder() *shapeBuilder {
@@ -84,14 +88,12 @@ func (b *builder) setBody(op *Operation, operationAt document.Pointer) {
 	_, repaired := b.doc.ResolveAt(operationAt.To("requestBody"))
 	op.BodyRequired = body.Get("required").True()
 	op.FormAsValues = !b.isFlatForm(body.At("content", FormType))
-	b.warnAboutFormSpellings(at.To("content"))
 	for mediaType := range body.Get("content").Members() {
-		if media.Base(mediaType) == multipartType {
+		if media.Base(mediaType) == media.Multipart {
 			if name := b.addNumberShape(at.To("content", mediaType, "schema")); name != "" {
 				op.MultipartNumberShape = name
 			}
 		}
-		b.warnAboutBinaryJSON(at.To("content", mediaType))
 		source := schemaSource(body.Get("content"), mediaType)
 		schema := b.shapes.flatten(at.To("content", source, "schema"))
 		if named, ok := repaired.At("content", source, "schema").Ref(); ok && componentName(schema.at) == "" {
@@ -278,6 +280,9 @@ func (b *shapeBuilder) setMembers(s *Shape, schema flatSchema) {
 		if property.isTrue("writeOnly") {
 			s.WriteOnly = append(s.WriteOnly, name)
 		}
+	}
+	if b.isExact {
+		s.ReadOnly = b.readOnlyValues(schema)
 	}
 	s.Closed = b.opts.Validate && schema.isClosed()
 	allowsExtraProperties := schema.has("additionalProperties", "patternProperties") && !schema.isClosed()

@@ -47,7 +47,7 @@ func reservedFieldNames(n *document.Node) []string {
 	}
 	for _, variant := range variants(n) {
 		ref, _ := variant.Ref()
-		names = append(names, "As"+oapi.TypeName(ref.Last()), "From"+oapi.TypeName(ref.Last()), "MarshalJSON", "UnmarshalJSON")
+		names = append(names, "As"+oapi.TypeName(ref.Last()), "From"+oapi.TypeName(ref.Last()), "MarshalJSON", "UnmarshalJSON", "MarshalResponse")
 	}
 	return names
 }

@@ -41,10 +41,10 @@ func (r *repairer) addTextTypes() {
 		switch {
 		case schema == nil:
 			return
-		case isParameter && lacksSingleType(items):
+		case isParameter && r.lacksSingleType(items):
 			text.RawReason = r.reasonForText(items, map[*document.Node]bool{})
 			n.Set("schema", document.NewObject("type", "array", "items", text))
-		case isParameter && lacksSingleType(schema):
+		case isParameter && r.lacksSingleType(schema):
 			text.RawReason = r.reasonForText(schema, map[*document.Node]bool{})
 			n.Set("schema", text)
 		case p.Last() == "text/plain" && typeOf(schema) != "string":
@@ -56,7 +56,13 @@ func (r *repairer) addTextTypes() {
 	})
 }
 
-func lacksSingleType(schema *document.Node) bool { return schema.IsRawJSON() || isUnion(schema) }
+// lacksSingleType reports whether a schema, or the one that it wraps, is raw JSON or a union.
+func (r *repairer) lacksSingleType(schema *document.Node) bool {
+	for isWrappedRef(schema) {
+		schema = r.allOfMembers(schema)[0]
+	}
+	return schema.IsRawJSON() || isUnion(schema)
+}
 
 // reasonForText returns why a number or boolean in a parameter's schema lost its type, or "". Other
 // types need no warning, because they would be text anyway.

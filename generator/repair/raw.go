@@ -130,9 +130,7 @@ func isOutsideModels(p document.Pointer, hasTypedErrors bool) bool {
 
 // hasSchemaType reports whether a body of this media type gets its Go type from its schema.
 func hasSchemaType(mediaType string) bool {
-	// A form type padded with whitespace doesn't count. Accepting it could rename generated types.
-	isForm := media.UntrimmedBase(mediaType) == "application/x-www-form-urlencoded"
-	return isForm || strings.HasSuffix(media.Base(mediaType), "json")
+	return media.Base(mediaType) == media.Form || strings.HasSuffix(media.Base(mediaType), "json")
 }
 
 // applyRawOption makes the named schemas raw JSON, along with any that extend them through allOf.
@@ -216,13 +214,10 @@ func isNumberOrBoolean(n *document.Node) bool {
 	return n.Has("type") && !slices.ContainsFunc(n.Get("type").Strings(), isOther)
 }
 
-// rawKeywords are the schema keywords that no generated Go type can express.
-var rawKeywords = []string{"patternProperties", "prefixItems", "if", "then", "else", "dependentSchemas", "$dynamicRef", "unevaluatedItems"}
-
 // reasonForRawJSON returns why no generated Go type can hold all values of a schema, or "" if one
 // can.
 func (r *repairer) reasonForRawJSON(p document.Pointer, n *document.Node) string {
-	for _, keyword := range rawKeywords {
+	for _, keyword := range spelling.RawKeywords {
 		if n.Has(keyword) {
 			return "it uses the keyword " + keyword
 		}

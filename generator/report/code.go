@@ -9,7 +9,6 @@ import (
 
 	"github.com/onceberg/onceberg/generator"
 	"github.com/onceberg/onceberg/generator/plan"
-	"github.com/onceberg/onceberg/internal/codegen/keyheader"
 	"github.com/onceberg/onceberg/internal/codegen/requestdiff"
 )
 
@@ -189,7 +188,7 @@ func (d Diff) writeCode(w io.Writer, brief bool) {
 	index := plan.NewIndex(d.newOperations)
 	for _, c := range d.Keys {
 		op, _ := index.Find(c.Operation)
-		keys = append(keys, c.describe(d.source, keyheader.Others(op)))
+		keys = append(keys, c.describe(d.source, op.OtherKeyHeaders))
 		hadKey := c.Old != "" && c.Old != "none"
 		if fields := unstoredFields(op); op.Idempotent && !hadKey && fields != "" {
 			keys = append(keys, op.ID+" doesn't store: "+fields)

@@ -124,8 +124,8 @@ func Describe(a *generator.Analysis) Spec {
 	return s
 }
 
-// String returns the title, version and number of operations. The operations added by the also
-// setting and those excluded by except are counted separately, so that they can't cancel out.
+// String returns the title, version and number of operations. The operations that gen gives a key
+// and those excluded by except are counted separately, so that they can't cancel out.
 func (s Spec) String() string {
 	start := fmt.Sprintf("%s %s: %s", s.Title, s.Version, count(s.Operations, "operation", "operations"))
 	declaring := count(s.Declaring, "declares", "declare") + " " + s.KeyHeader
@@ -134,10 +134,10 @@ func (s Spec) String() string {
 	added := s.Idempotent - s.Declaring + excluded
 	switch {
 	case added > 0 && excluded > 0:
-		return fmt.Sprintf("%s, %d idempotent (%s, and the configuration adds %d and excludes %d)",
+		return fmt.Sprintf("%s, %d idempotent (%s, and gen adds %d and excludes %d)",
 			start, s.Idempotent, declaring, added, excluded)
 	case added > 0:
-		return fmt.Sprintf("%s, %d idempotent (%s, and the configuration adds %d)", start, s.Idempotent, declaring, added)
+		return fmt.Sprintf("%s, %d idempotent (%s, and gen adds %d)", start, s.Idempotent, declaring, added)
 	case excluded > 0:
 		return fmt.Sprintf("%s, %d idempotent (%s, but the configuration excludes %d)", start, s.Idempotent, declaring, excluded)
 	}

@@ -54,7 +54,7 @@ func TestReport(t *testing.T) {
 	if err := r.WriteText(&text); err != nil {
 		t.Fatal(err)
 	}
-	want := `Shop 1: 3 operations, 2 idempotent (1 declares Idempotency-Key, and the configuration adds 1)
+	want := `Shop 1: 3 operations, 2 idempotent (1 declares Idempotency-Key, and gen adds 1)
 shop.yaml, OpenAPI 3.1.0, sha256 ` + r.Spec.SHA256 + `
 
 The "two-phase" and "transactional" lines say what a retry gets in that mode after a 5xx, a timeout or a crash. The

@@ -56,8 +56,11 @@ func (r Report) WriteText(w io.Writer) error {
 // writeKeyed writes the paragraph for a keyed operation.
 func writeKeyed(text *strings.Builder, op Operation, routes *plan.Index) {
 	key := "declared"
-	if op.DeclaredAt == plan.DeclaredByConfig {
+	switch op.DeclaredAt {
+	case plan.DeclaredByConfig:
 		key = "added by " + op.source.Name("also")
+	case plan.DeclaredByDefault:
+		key = "added because Iceberg's Java client sends one"
 	}
 	rejection := ""
 	if op.StateUnknown {

@@ -152,7 +152,7 @@ func (c Content) decode(shapeName string, dest reflect.Value) {
 		isOpaque = !c.mayBeJSON()
 		dest.SetBytes(c.text)
 	case c.mediaType == formType:
-		c.request.fail(decodeForm(c.text, shape, dest))
+		c.request.fail(decodeForm(utf8Form(c.text, c.request.http.Header.Get("Content-Type")), shape, dest))
 	case dest.Type() == reflect.TypeFor[json.RawMessage]():
 		dest.SetBytes(c.text)
 		c.request.fail(invalidBody(check(c.text, shape)))

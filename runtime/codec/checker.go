@@ -51,6 +51,7 @@ type linkedShape struct {
 	hasLevels             bool // see isSchemaOfLevels
 	limits                []limitCheck
 	enums                 []limitCheck // the enum limits only
+	readOnly              map[string]string
 
 	// A union with a discriminator has a tag, but no anyOf.
 	anyOf  []*linkedShape
@@ -129,7 +130,7 @@ func (s Shape) link(linked map[string]*linkedShape) linkedShape {
 	}
 	l := linkedShape{
 		types: s.Types, items: linked[s.Items], values: linked[s.Values], nullOr: linked[s.NullOr], open: s.Open, closed: s.Closed,
-		anyOf: list(s.AnyOf...), tag: s.Tag, tagged: map[string][]*linkedShape{},
+		anyOf: list(s.AnyOf...), tag: s.Tag, tagged: map[string][]*linkedShape{}, readOnly: s.ReadOnly,
 	}
 	l.plain = s.plainValues()
 	addProperties := func(names []string) {

@@ -109,19 +109,37 @@ func (s *linkedShape) fit(text []byte, level strictness, isRanking bool) (strict
 // RankVariants returns the indexes of the variants in the named shape's AnyOf that allow the
 // union's JSON type. Valid variants come first, ordered by how many of its properties they declare.
 func (c *Checker) RankVariants(union []byte, shape string) []int {
-	variants := c.shape(shape).orAny().anyOf
-	levels := make([]strictness, len(variants))
-	scores := make([]score, len(variants))
-	r := jsonread.New(union)
+	var indexes []int
+	for _, r := range rank(c.shape(shape).orAny().anyOf, union) {
+		indexes = append(indexes, r.index)
+	}
+	return indexes
+}
+
+// ranking says how well a union's variant describes a value.
+type ranking struct {
+	index int
+	level strictness
+	score score
+}
+
+// compare returns a negative number if r is the better ranking.
+func (r ranking) compare(other ranking) int {
+	return cmp.Or(cmp.Compare(r.level, other.level), r.score.compare(other.score))
+}
+
+// rank returns the variants that allow the JSON type of text, best first.
+func rank(variants []*linkedShape, text []byte) []ranking {
+	r := jsonread.New(text)
 	found := nextType(&r)
-	var ranked []int
+	ranked := make([]ranking, 0, len(variants))
 	for i, variant := range variants {
 		if variant.types.allows(found) {
-			levels[i], scores[i] = variant.fit(union, allLimits, true)
-			ranked = append(ranked, i)
+			level, points := variant.fit(text, allLimits, true)
+			ranked = append(ranked, ranking{i, level, points})
 		}
 	}
-	slices.SortStableFunc(ranked, func(a, b int) int { return cmp.Or(cmp.Compare(levels[a], levels[b]), scores[a].compare(scores[b])) })
+	slices.SortStableFunc(ranked, ranking.compare)
 	return ranked
 }
 

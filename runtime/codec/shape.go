@@ -48,6 +48,9 @@ type Shape struct {
 	Limits []Limit
 	// WriteOnly lists the properties that must not appear in a response.
 	WriteOnly []string
+	// ReadOnly maps the properties that only a response must contain to the JSON of their empty
+	// value, or to "" if they have none.
+	ReadOnly map[string]string
 }
 
 // JSONType is a set of JSON types.

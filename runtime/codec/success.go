@@ -7,6 +7,7 @@ import (
 
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 )
 
 // Success is a success response declared in the spec. A status has one Success per media type.
@@ -25,6 +26,10 @@ type Success struct {
 // called runtime.SetStatus, it uses the first status declared for the result's type.
 func RespondOneOf(w http.ResponseWriter, r *http.Request, op *runtime.Operation, result any, declared []Success) error {
 	ctx := r.Context()
+	result, err := httpmsg.ReadResult(ctx, result)
+	if err != nil {
+		return err
+	}
 	if ctx.Value(entry.HasStatusKey{}) != true {
 		runtime.SetStatus(ctx, statusFor(result, declared))
 	}

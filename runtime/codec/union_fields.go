@@ -73,14 +73,13 @@ func UnmarshalWithFields[U any](text []byte, union *json.RawMessage, holder *U) 
 
 // FromWithFields is like From, but also updates the holder's fields for the variant's properties
 // and removes the previous variant's. In a new union, a field that the caller has set survives a
-// variant that leaves it unset only if the variant omits it, or if the field is a plain string,
-// integer, float or boolean. A pointer, list, map, nullable or json.Number is overwritten.
+// variant that leaves it unset.
 func FromWithFields[U, T any](holder *U, union *json.RawMessage, value T, tag string, values ...string) error {
 	var text json.RawMessage
 	if err := From(&text, value, tag, values...); err != nil {
 		return err
 	}
-	return setWithFields[U, T](holder, union, text, tag)
+	return setWithFields(holder, union, reflect.ValueOf(&value).Elem(), text, tag)
 }
 
 // FromLiteralWithFields is like FromWithFields, with the tag and the values of FromLiteral.
@@ -89,29 +88,30 @@ func FromLiteralWithFields[U, T any](holder *U, union *json.RawMessage, value T,
 	if err := FromLiteral(&text, value, tag, values...); err != nil {
 		return err
 	}
-	return setWithFields[U, T](holder, union, text, tag)
+	return setWithFields(holder, union, reflect.ValueOf(&value).Elem(), text, tag)
 }
 
-// setWithFields stores the JSON of variant T in a union and updates the holder's fields.
-func setWithFields[U, T any](holder *U, union *json.RawMessage, text json.RawMessage, tag string) error {
+// setWithFields stores text, the JSON of a variant, in a union and updates the holder's fields.
+func setWithFields[U any](holder *U, union *json.RawMessage, variant reflect.Value, text json.RawMessage, tag string) error {
 	properties, err := propertiesOf(text)
 	if err != nil {
 		return err
 	}
 	changed := *holder
 	t, v := describeHolder(&changed)
-	variant := gotype.Of(reflect.TypeFor[T]())
 	for _, field := range t.Fields {
 		decoded := reflect.New(field.Type.Go).Elem()
-		if property, ok := properties[field.Name]; ok {
+		property, isPresent := properties[field.Name]
+		if isPresent {
 			if err := decode(property, nil, decoded); err != nil {
 				return err.within(field.Name)
 			}
-		} else if variant.FieldIndex([]byte(field.Name)) < 0 {
+		} else if gotype.Of(variant.Type()).FieldIndex([]byte(field.Name)) < 0 {
 			continue
 		}
-		if len(*union) > 0 || !decoded.IsZero() || field.Name == tag {
-			v.Field(field.Index).Set(decoded)
+		own := v.Field(field.Index)
+		if len(*union) > 0 || field.Name == tag || own.IsZero() || setsProperty(variant, field.Name, property) {
+			own.Set(decoded)
 		}
 	}
 	if t.Additional != nil {
@@ -127,6 +127,17 @@ func setWithFields[U, T any](holder *U, union *json.RawMessage, text json.RawMes
 	*holder = changed
 	*union = text
 	return nil
+}
+
+// setsProperty reports whether a variant sets a property, whose JSON is text, as opposed to
+// omitting it or encoding an unset field's empty value.
+func setsProperty(variant reflect.Value, name string, text []byte) bool {
+	t := gotype.Of(variant.Type())
+	if i := t.FieldIndex([]byte(name)); i >= 0 && t.Kind == gotype.Struct {
+		return t.Fields[i].Const != "" || !variant.Field(t.Fields[i].Index).IsZero()
+	}
+	// A nested union has only the JSON of its own variant.
+	return !slices.Contains([]string{"", "null", `""`, "0", "false", "[]", "{}"}, string(text))
 }
 
 // ClearField resets the holder's field for a property of another variant that the variant in union

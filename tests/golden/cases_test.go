@@ -89,6 +89,7 @@ func readCases(t *testing.T) []goldenCase {
 			}
 		}
 		c.config.Spec = spec
+		c.config.ValidateRequests = false // see specConfig
 		c.spec = read(t, filepath.Join(c.dir, spec))
 		cases = append(cases, c)
 	}

@@ -14,7 +14,11 @@ import (
 // TestSuites runs the handwritten tests in testdata against code that validates requests.
 func TestSuites(t *testing.T) {
 	t.Parallel()
-	newSuites(t, true).run(t)
+	s := newSuites(t, true)
+	c := generator.DefaultConfig()
+	c.Spec, c.Router = "openapi.yaml", "http"
+	s.add(t, "defaults", read(t, "testdata/defaults/openapi.yaml"), c, "defaults/defaults_test.go", "values/post_test.go")
+	s.run(t)
 }
 
 // TestHeavySuites does the same without validation.

@@ -13,6 +13,7 @@ import (
 func specConfig(name string) generator.Config {
 	c := generator.DefaultConfig()
 	c.Spec = name
+	c.ValidateRequests = false // most tests send random values that ignore the spec's limits
 	return c
 }
 

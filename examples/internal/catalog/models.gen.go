@@ -14,7 +14,7 @@ import (
 type AddEncryptionKeyUpdate struct {
 	Action               AddEncryptionKeyUpdateAction `const:"add-encryption-key" json:"action"`
 	EncryptionKey        EncryptedKey                 `json:"encryption-key"`
-	AdditionalProperties map[string]json.RawMessage   `json:"-"`
+	AdditionalProperties map[string]json.RawMessage   `json:"-" absent:"kept"`
 }
 
 type AddEncryptionKeyUpdateAction string
@@ -29,7 +29,7 @@ type AddPartitionSpecUpdate struct {
 
 	// Spec defines how a table divides its rows into partitions.
 	Spec                 PartitionSpec              `json:"spec"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type AddPartitionSpecUpdateAction string
@@ -46,7 +46,7 @@ type AddSchemaUpdate struct {
 
 	// Schema contains the columns of a table and the IDs of those that identify a row.
 	Schema               Schema                     `json:"schema"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type AddSchemaUpdateAction string
@@ -62,7 +62,7 @@ type AddSnapshotUpdate struct {
 
 	// Snapshot is the state of a table's data after an operation.
 	Snapshot             Snapshot                   `json:"snapshot"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type AddSnapshotUpdateAction string
@@ -77,7 +77,7 @@ type AddSortOrderUpdate struct {
 
 	// SortOrder defines the order of rows within data files.
 	SortOrder            SortOrder                  `json:"sort-order"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type AddSortOrderUpdateAction string
@@ -92,7 +92,7 @@ type AddViewVersionUpdate struct {
 
 	// ViewVersion is one version of a view's definition.
 	ViewVersion          ViewVersion                `json:"view-version"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type AddViewVersionUpdateAction string
@@ -106,7 +106,7 @@ type AndOrPredicate struct {
 	Left                 Predicate                  `json:"left"`
 	Right                Predicate                  `json:"right"`
 	Type                 AndOrPredicateType         `json:"type"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type AndOrPredicateType string
@@ -121,7 +121,7 @@ type Apply struct {
 	Arguments            []FunctionArgument         `json:"arguments"`
 	Function             ApplyFunction              `json:"function"`
 	Type                 ApplyType                  `const:"apply" json:"type"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type ApplyFunction struct {
@@ -133,7 +133,7 @@ type ApplyFunctionObject struct {
 
 	// Identifier identifies an object in the catalog by a list of levels, outermost first.
 	Identifier           CatalogObjectIdentifier    `json:"identifier"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type ApplyFunctionString = string
@@ -148,7 +148,7 @@ const (
 // AssertCreate requires that no table has this name.
 type AssertCreate struct {
 	Type                 AssertCreateType           `const:"assert-create" json:"type"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type AssertCreateType string
@@ -161,7 +161,7 @@ const (
 type AssertCurrentSchemaID struct {
 	CurrentSchemaID      int64                      `json:"current-schema-id"`
 	Type                 AssertCurrentSchemaIDType  `const:"assert-current-schema-id" json:"type"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type AssertCurrentSchemaIDType string
@@ -174,7 +174,7 @@ const (
 type AssertDefaultSortOrderID struct {
 	DefaultSortOrderID   int64                        `json:"default-sort-order-id"`
 	Type                 AssertDefaultSortOrderIDType `const:"assert-default-sort-order-id" json:"type"`
-	AdditionalProperties map[string]json.RawMessage   `json:"-"`
+	AdditionalProperties map[string]json.RawMessage   `json:"-" absent:"kept"`
 }
 
 type AssertDefaultSortOrderIDType string
@@ -187,7 +187,7 @@ const (
 type AssertDefaultSpecID struct {
 	DefaultSpecID        int64                      `json:"default-spec-id"`
 	Type                 AssertDefaultSpecIDType    `const:"assert-default-spec-id" json:"type"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type AssertDefaultSpecIDType string
@@ -200,7 +200,7 @@ const (
 type AssertLastAssignedFieldID struct {
 	LastAssignedFieldID  int64                         `json:"last-assigned-field-id"`
 	Type                 AssertLastAssignedFieldIDType `const:"assert-last-assigned-field-id" json:"type"`
-	AdditionalProperties map[string]json.RawMessage    `json:"-"`
+	AdditionalProperties map[string]json.RawMessage    `json:"-" absent:"kept"`
 }
 
 type AssertLastAssignedFieldIDType string
@@ -213,7 +213,7 @@ const (
 type AssertLastAssignedPartitionID struct {
 	LastAssignedPartitionID int64                             `json:"last-assigned-partition-id"`
 	Type                    AssertLastAssignedPartitionIDType `const:"assert-last-assigned-partition-id" json:"type"`
-	AdditionalProperties    map[string]json.RawMessage        `json:"-"`
+	AdditionalProperties    map[string]json.RawMessage        `json:"-" absent:"kept"`
 }
 
 type AssertLastAssignedPartitionIDType string
@@ -229,7 +229,7 @@ type AssertRefSnapshotID struct {
 	Ref                  string                     `json:"ref"`
 	SnapshotID           nullable.Nullable[int64]   `json:"snapshot-id"`
 	Type                 AssertRefSnapshotIDType    `const:"assert-ref-snapshot-id" json:"type"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type AssertRefSnapshotIDType string
@@ -243,7 +243,7 @@ const (
 type AssertTableUUID struct {
 	Type                 AssertTableUUIDType        `const:"assert-table-uuid" json:"type"`
 	UUID                 string                     `json:"uuid"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type AssertTableUUIDType string
@@ -257,7 +257,7 @@ const (
 type AssertViewUUID struct {
 	Type                 AssertViewUUIDType         `const:"assert-view-uuid" json:"type"`
 	UUID                 string                     `json:"uuid"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type AssertViewUUIDType string
@@ -270,7 +270,7 @@ const (
 type AssignUUIDUpdate struct {
 	Action               AssignUUIDUpdateAction     `const:"assign-uuid" json:"action"`
 	UUID                 string                     `json:"uuid"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type AssignUUIDUpdateAction string
@@ -283,7 +283,7 @@ const (
 type AsyncPlanningResult struct {
 	PlanID               string                     `json:"plan-id"`
 	Status               PlanStatus                 `const:"submitted" json:"status"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type BinaryTypeValue = string
@@ -294,7 +294,7 @@ type BlobMetadata struct {
 	SequenceNumber       int64                      `json:"sequence-number"`
 	SnapshotID           int64                      `json:"snapshot-id"`
 	Type                 string                     `json:"type"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type BooleanTypeValue = bool
@@ -305,7 +305,7 @@ type CatalogConfig struct {
 	Endpoints              []string                   `json:"endpoints,omitzero"`
 	IdempotencyKeyLifetime *string                    `json:"idempotency-key-lifetime,omitempty"`
 	Overrides              map[string]string          `json:"overrides"`
-	AdditionalProperties   map[string]json.RawMessage `json:"-"`
+	AdditionalProperties   map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 // CatalogObjectIdentifier identifies an object in the catalog by a list of levels, outermost first.
@@ -318,7 +318,7 @@ type CommitReport struct {
 	SequenceNumber       int64                      `json:"sequence-number"`
 	SnapshotID           int64                      `json:"snapshot-id"`
 	TableName            string                     `json:"table-name"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 // CommitTableRequest contains changes to a table, and the requirements for them.
@@ -327,7 +327,7 @@ type CommitTableRequest struct {
 	Identifier           *TableIdentifier           `json:"identifier,omitempty"`
 	Requirements         []TableRequirement         `json:"requirements"`
 	Updates              []TableUpdate              `json:"updates"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 // CommitTableResponse contains a table's metadata after a commit.
@@ -335,13 +335,13 @@ type CommitTableResponse struct {
 	// Metadata is the complete state of a table, as in its metadata file.
 	Metadata             TableMetadata              `json:"metadata" null:"false"`
 	MetadataLocation     string                     `json:"metadata-location"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 // CommitTransactionRequest contains changes to several tables that are committed together.
 type CommitTransactionRequest struct {
 	TableChanges         []CommitTableRequest       `json:"table-changes"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 // CommitViewRequest contains changes to a view, and the requirements for them.
@@ -350,7 +350,7 @@ type CommitViewRequest struct {
 	Identifier           *TableIdentifier           `json:"identifier,omitempty"`
 	Requirements         []ViewRequirement          `json:"requirements,omitzero"`
 	Updates              []ViewUpdate               `json:"updates"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type ComparisonPredicate struct {
@@ -360,7 +360,7 @@ type ComparisonPredicate struct {
 	Term                 *Term                      `json:"term,omitempty"`
 	Type                 ComparisonPredicateType    `json:"type"`
 	Value                *Literal                   `json:"value,omitempty"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type ComparisonPredicateType string
@@ -383,7 +383,7 @@ type CompletedPlanningResult struct {
 	PlanTasks            []PlanTask                 `json:"plan-tasks,omitzero"`
 	Status               PlanStatus                 `const:"completed" json:"status"`
 	StorageCredentials   []StorageCredential        `json:"storage-credentials,omitzero"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type CompletedPlanningWithIDResult struct {
@@ -393,7 +393,7 @@ type CompletedPlanningWithIDResult struct {
 	PlanTasks            []PlanTask                 `json:"plan-tasks,omitzero"`
 	Status               PlanStatus                 `const:"completed" json:"status"`
 	StorageCredentials   []StorageCredential        `json:"storage-credentials,omitzero"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type CountMap struct {
@@ -405,7 +405,7 @@ type CountMap struct {
 type CounterResult struct {
 	Unit                 string                     `json:"unit"`
 	Value                int64                      `json:"value"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 // CreateNamespaceRequest contains the name and properties of a new namespace.
@@ -415,7 +415,7 @@ type CreateNamespaceRequest struct {
 
 	// Properties defaults to {}.
 	Properties           map[string]string          `json:"properties,omitzero"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 // GetProperties returns Properties, or its default of {} if it is nil.
@@ -433,7 +433,7 @@ type CreateNamespaceResponse struct {
 
 	// Properties defaults to {}.
 	Properties           map[string]string          `json:"properties,omitzero"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 // GetProperties returns Properties, or its default of {} if it is nil.
@@ -459,7 +459,7 @@ type CreateTableRequest struct {
 
 	// WriteOrder defines the order of rows within data files.
 	WriteOrder           *SortOrder                 `json:"write-order,omitempty"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 // CreateViewRequest describes a new view.
@@ -473,7 +473,7 @@ type CreateViewRequest struct {
 
 	// ViewVersion is one version of a view's definition.
 	ViewVersion          ViewVersion                `json:"view-version"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type DataAccess string
@@ -502,7 +502,7 @@ type DataFile struct {
 	SplitOffsets         []int64                    `json:"split-offsets,omitzero"`
 	UpperBounds          *ValueMap                  `json:"upper-bounds,omitempty"`
 	ValueCounts          *CountMap                  `json:"value-counts,omitempty"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type DataFileContent string
@@ -524,7 +524,7 @@ type DoubleTypeValue = float64
 
 type EmptyPlanningResult struct {
 	Status               PlanStatus                 `json:"status"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type EncryptedKey struct {
@@ -532,7 +532,7 @@ type EncryptedKey struct {
 	EncryptedKeyMetadata string                     `json:"encrypted-key-metadata"`
 	KeyID                string                     `json:"key-id"`
 	Properties           map[string]string          `json:"properties,omitzero"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type EqualityDeleteFile struct {
@@ -547,7 +547,7 @@ type EqualityDeleteFile struct {
 	SortOrderID          *int64                     `json:"sort-order-id,omitempty"`
 	SpecID               int64                      `json:"spec-id"`
 	SplitOffsets         []int64                    `json:"split-offsets,omitzero"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type EqualityDeleteFileContent string
@@ -563,20 +563,20 @@ type ErrorModel struct {
 	Message              string                     `json:"message"`
 	Stack                []string                   `json:"stack,omitzero"`
 	Type                 string                     `json:"type"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type FailedPlanningResult struct {
 	// Error contains an error's message, type and status.
 	Error                ErrorModel                 `json:"error"`
 	Status               PlanStatus                 `const:"failed" json:"status"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 // Deprecated: the spec marks it as deprecated.
 type FalseExpression struct {
 	Type                 FalseExpressionType        `const:"false" json:"type"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type FalseExpressionType string
@@ -593,7 +593,7 @@ type FetchPlanningResult struct {
 
 type FetchScanTasksRequest struct {
 	PlanTask             PlanTask                   `json:"plan-task"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 // FetchScanTasksResult contains the scan tasks of a plan task.
@@ -616,7 +616,7 @@ type FileScanTask struct {
 	DataFile             DataFile                   `json:"data-file"`
 	DeleteFileReferences []int64                    `json:"delete-file-references,omitzero"`
 	ResidualFilter       *Predicate                 `json:"residual-filter,omitempty"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type FixedTypeValue = string
@@ -645,7 +645,7 @@ type FunctionDefinition struct {
 	ReturnType           FunctionDataType            `json:"return-type"`
 	SpecificName         *string                     `json:"specific-name,omitempty"`
 	Versions             []FunctionDefinitionVersion `json:"versions"`
-	AdditionalProperties map[string]json.RawMessage  `json:"-"`
+	AdditionalProperties map[string]json.RawMessage  `json:"-" absent:"kept"`
 }
 
 // GetReturnNullable returns ReturnNullable, or its default of true if it is nil.
@@ -667,7 +667,7 @@ const (
 type FunctionDefinitionLogEntry struct {
 	DefinitionVersions   []FunctionDefinitionVersionRef `json:"definition-versions"`
 	TimestampMs          int64                          `json:"timestamp-ms"`
-	AdditionalProperties map[string]json.RawMessage     `json:"-"`
+	AdditionalProperties map[string]json.RawMessage     `json:"-" absent:"kept"`
 }
 
 type FunctionDefinitionVersion struct {
@@ -679,7 +679,7 @@ type FunctionDefinitionVersion struct {
 	Representations      []FunctionRepresentation              `json:"representations"`
 	TimestampMs          int64                                 `json:"timestamp-ms"`
 	VersionID            int64                                 `json:"version-id"`
-	AdditionalProperties map[string]json.RawMessage            `json:"-"`
+	AdditionalProperties map[string]json.RawMessage            `json:"-" absent:"kept"`
 }
 
 // GetDeterministic returns Deterministic, or its default of false if it is nil.
@@ -709,13 +709,13 @@ const (
 type FunctionDefinitionVersionRef struct {
 	DefinitionID         string                     `json:"definition-id"`
 	VersionID            int64                      `json:"version-id"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type FunctionListType struct {
 	Element              FunctionDataType           `json:"element"`
 	Type                 FunctionListTypeType       `const:"list" json:"type"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type FunctionListTypeType string
@@ -729,7 +729,7 @@ type FunctionMapType struct {
 	Key                  FunctionDataType           `json:"key"`
 	Type                 FunctionMapTypeType        `const:"map" json:"type"`
 	Value                FunctionDataType           `json:"value"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type FunctionMapTypeType string
@@ -750,7 +750,7 @@ type FunctionMetadata struct {
 
 	// Secure defaults to false.
 	Secure               *bool                      `json:"secure,omitempty"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 // GetSecure returns Secure, or its default of false if it is nil.
@@ -765,7 +765,7 @@ type FunctionParameter struct {
 	Doc                  *string                    `json:"doc,omitempty"`
 	Name                 string                     `json:"name"`
 	Type                 FunctionDataType           `json:"type"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type FunctionRepresentation struct {
@@ -776,7 +776,7 @@ type FunctionSQLRepresentation struct {
 	Dialect              string                        `json:"dialect"`
 	SQL                  string                        `json:"sql"`
 	Type                 FunctionSQLRepresentationType `const:"sql" json:"type"`
-	AdditionalProperties map[string]json.RawMessage    `json:"-"`
+	AdditionalProperties map[string]json.RawMessage    `json:"-" absent:"kept"`
 }
 
 type FunctionSQLRepresentationType string
@@ -789,13 +789,13 @@ const (
 type FunctionStructField struct {
 	Name                 string                     `json:"name"`
 	Type                 FunctionDataType           `json:"type"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type FunctionStructType struct {
 	Fields               []FunctionStructField      `json:"fields"`
 	Type                 FunctionStructTypeType     `const:"struct" json:"type"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type FunctionStructTypeType string
@@ -812,7 +812,7 @@ type GetNamespaceResponse struct {
 
 	// Properties defaults to {}.
 	Properties           nullable.Nullable[map[string]string] `json:"properties,omitempty"`
-	AdditionalProperties map[string]json.RawMessage           `json:"-"`
+	AdditionalProperties map[string]json.RawMessage           `json:"-" absent:"kept"`
 }
 
 // GetProperties returns Properties, or its default of {} if it is nil.
@@ -826,7 +826,7 @@ func (t GetNamespaceResponse) GetProperties() nullable.Nullable[map[string]strin
 type IDReference struct {
 	ID                   int64                      `json:"id"`
 	Type                 IDReferenceType            `const:"reference" json:"type"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type IDReferenceType string
@@ -869,7 +869,7 @@ type ListType struct {
 	ElementID            int64                      `json:"element-id"`
 	ElementRequired      bool                       `json:"element-required"`
 	Type                 ListTypeType               `const:"list" json:"type"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type ListTypeType string
@@ -887,7 +887,7 @@ type LiteralObject struct {
 	DataType             *PrimitiveType             `json:"data-type,omitempty"`
 	Type                 LiteralObjectType          `const:"literal" json:"type"`
 	Value                PrimitiveTypeValue         `json:"value"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type LiteralObjectType string
@@ -907,7 +907,7 @@ type LiteralsObject struct {
 	DataType             PrimitiveType              `json:"data-type"`
 	Type                 LiteralsObjectType         `const:"literals" json:"type"`
 	Values               []PrimitiveTypeValue       `json:"values"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type LiteralsObjectType string
@@ -920,13 +920,13 @@ const (
 // LoadCredentialsResponse contains new credentials for a table's files.
 type LoadCredentialsResponse struct {
 	StorageCredentials   []StorageCredential        `json:"storage-credentials"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type LoadFunctionResult struct {
 	Metadata             FunctionMetadata           `json:"metadata"`
 	MetadataLocation     *string                    `json:"metadata-location,omitempty"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 // LoadTableResult contains a table's metadata, the path of its metadata file, and the settings to
@@ -939,7 +939,7 @@ type LoadTableResult struct {
 	MetadataLocation     nullable.Nullable[string]  `json:"metadata-location,omitempty"`
 	RemoteSigningConfig  *RemoteSigningConfig       `json:"remote-signing-config,omitempty"`
 	StorageCredentials   []StorageCredential        `json:"storage-credentials,omitzero"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type LoadTableSnapshots string
@@ -958,7 +958,7 @@ type LoadViewResult struct {
 	// Metadata is the complete state of a view, as in its metadata file.
 	Metadata             ViewMetadata               `json:"metadata" null:"false"`
 	MetadataLocation     string                     `json:"metadata-location"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type LongTypeValue = int64
@@ -970,7 +970,7 @@ type MapType struct {
 	Value                Type                       `json:"value"`
 	ValueID              int64                      `json:"value-id"`
 	ValueRequired        bool                       `json:"value-required"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type MapTypeType string
@@ -991,7 +991,7 @@ type MultiValuedMap map[string][]string
 type NamedReference struct {
 	Name                 string                     `json:"name"`
 	Type                 NamedReferenceType         `const:"reference" json:"type"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type NamedReferenceType string
@@ -1007,7 +1007,7 @@ type Namespace = []string
 type NotPredicate struct {
 	Child                Predicate                  `json:"child"`
 	Type                 NotPredicateType           `const:"not" json:"type"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type NotPredicateType string
@@ -1093,21 +1093,21 @@ type PartitionField struct {
 	Name                 string                     `json:"name"`
 	SourceID             int64                      `json:"source-id"`
 	Transform            Transform                  `json:"transform"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 // PartitionSpec defines how a table divides its rows into partitions.
 type PartitionSpec struct {
 	Fields               []PartitionField           `json:"fields"`
 	SpecID               *int64                     `json:"spec-id,omitempty"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type PartitionStatisticsFile struct {
 	FileSizeInBytes      int64                      `json:"file-size-in-bytes"`
 	SnapshotID           int64                      `json:"snapshot-id"`
 	StatisticsPath       string                     `json:"statistics-path"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type PlanStatus string
@@ -1173,7 +1173,7 @@ type PositionDeleteFile struct {
 	SortOrderID          *int64                     `json:"sort-order-id,omitempty"`
 	SpecID               int64                      `json:"spec-id"`
 	SplitOffsets         []int64                    `json:"split-offsets,omitzero"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type PositionDeleteFileContent string
@@ -1206,7 +1206,7 @@ type RegisterTableRequest struct {
 
 	// Overwrite defaults to false.
 	Overwrite            *bool                      `json:"overwrite,omitempty"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 // GetOverwrite returns Overwrite, or its default of false if it is nil.
@@ -1221,7 +1221,7 @@ func (t RegisterTableRequest) GetOverwrite() bool {
 type RegisterViewRequest struct {
 	MetadataLocation     string                     `json:"metadata-location"`
 	Name                 string                     `json:"name"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type RemoteSignRequest struct {
@@ -1232,7 +1232,7 @@ type RemoteSignRequest struct {
 	Provider             *string                    `json:"provider,omitempty"`
 	Region               string                     `json:"region"`
 	URI                  string                     `json:"uri"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type RemoteSignRequestMethod string
@@ -1251,7 +1251,7 @@ const (
 type RemoteSignResult struct {
 	Headers              MultiValuedMap             `json:"headers"`
 	URI                  string                     `json:"uri"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type RemoteSigningConfig struct {
@@ -1263,7 +1263,7 @@ type RemoteSigningConfig struct {
 type RemoveEncryptionKeyUpdate struct {
 	Action               RemoveEncryptionKeyUpdateAction `const:"remove-encryption-key" json:"action"`
 	KeyID                string                          `json:"key-id"`
-	AdditionalProperties map[string]json.RawMessage      `json:"-"`
+	AdditionalProperties map[string]json.RawMessage      `json:"-" absent:"kept"`
 }
 
 type RemoveEncryptionKeyUpdateAction string
@@ -1276,7 +1276,7 @@ const (
 type RemovePartitionSpecsUpdate struct {
 	Action               RemovePartitionSpecsUpdateAction `const:"remove-partition-specs" json:"action"`
 	SpecIDs              []int64                          `json:"spec-ids"`
-	AdditionalProperties map[string]json.RawMessage       `json:"-"`
+	AdditionalProperties map[string]json.RawMessage       `json:"-" absent:"kept"`
 }
 
 type RemovePartitionSpecsUpdateAction string
@@ -1289,7 +1289,7 @@ const (
 type RemovePartitionStatisticsUpdate struct {
 	Action               RemovePartitionStatisticsUpdateAction `const:"remove-partition-statistics" json:"action"`
 	SnapshotID           int64                                 `json:"snapshot-id"`
-	AdditionalProperties map[string]json.RawMessage            `json:"-"`
+	AdditionalProperties map[string]json.RawMessage            `json:"-" absent:"kept"`
 }
 
 type RemovePartitionStatisticsUpdateAction string
@@ -1303,7 +1303,7 @@ const (
 type RemovePropertiesUpdate struct {
 	Action               RemovePropertiesUpdateAction `const:"remove-properties" json:"action"`
 	Removals             []string                     `json:"removals"`
-	AdditionalProperties map[string]json.RawMessage   `json:"-"`
+	AdditionalProperties map[string]json.RawMessage   `json:"-" absent:"kept"`
 }
 
 type RemovePropertiesUpdateAction string
@@ -1316,7 +1316,7 @@ const (
 type RemoveSchemasUpdate struct {
 	Action               RemoveSchemasUpdateAction  `const:"remove-schemas" json:"action"`
 	SchemaIDs            []int64                    `json:"schema-ids"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type RemoveSchemasUpdateAction string
@@ -1329,7 +1329,7 @@ const (
 type RemoveSnapshotRefUpdate struct {
 	Action               RemoveSnapshotRefUpdateAction `const:"remove-snapshot-ref" json:"action"`
 	RefName              string                        `json:"ref-name"`
-	AdditionalProperties map[string]json.RawMessage    `json:"-"`
+	AdditionalProperties map[string]json.RawMessage    `json:"-" absent:"kept"`
 }
 
 type RemoveSnapshotRefUpdateAction string
@@ -1342,7 +1342,7 @@ const (
 type RemoveSnapshotsUpdate struct {
 	Action               RemoveSnapshotsUpdateAction `const:"remove-snapshots" json:"action"`
 	SnapshotIDs          []int64                     `json:"snapshot-ids"`
-	AdditionalProperties map[string]json.RawMessage  `json:"-"`
+	AdditionalProperties map[string]json.RawMessage  `json:"-" absent:"kept"`
 }
 
 type RemoveSnapshotsUpdateAction string
@@ -1355,7 +1355,7 @@ const (
 type RemoveStatisticsUpdate struct {
 	Action               RemoveStatisticsUpdateAction `const:"remove-statistics" json:"action"`
 	SnapshotID           int64                        `json:"snapshot-id"`
-	AdditionalProperties map[string]json.RawMessage   `json:"-"`
+	AdditionalProperties map[string]json.RawMessage   `json:"-" absent:"kept"`
 }
 
 type RemoveStatisticsUpdateAction string
@@ -1372,7 +1372,7 @@ type RenameTableRequest struct {
 
 	// Source identifies a table or view by its namespace and name.
 	Source               TableIdentifier            `json:"source"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 // ReportMetricsRequest contains a scan report or a commit report.
@@ -1385,7 +1385,7 @@ type SQLViewRepresentation struct {
 	Dialect              string                     `json:"dialect"`
 	SQL                  string                     `json:"sql"`
 	Type                 string                     `json:"type"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type ScanReport struct {
@@ -1397,7 +1397,7 @@ type ScanReport struct {
 	SchemaID             int64                      `json:"schema-id"`
 	SnapshotID           int64                      `json:"snapshot-id"`
 	TableName            string                     `json:"table-name"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type ScanTasks struct {
@@ -1413,7 +1413,7 @@ type Schema struct {
 	IdentifierFieldIDs   []int64                    `json:"identifier-field-ids,omitzero"`
 	SchemaID             *int64                     `json:"schema-id,omitempty"`
 	Type                 SchemaType                 `const:"struct" json:"type"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type SchemaType string
@@ -1426,7 +1426,7 @@ const (
 type SetCurrentSchemaUpdate struct {
 	Action               SetCurrentSchemaUpdateAction `const:"set-current-schema" json:"action"`
 	SchemaID             int64                        `json:"schema-id"`
-	AdditionalProperties map[string]json.RawMessage   `json:"-"`
+	AdditionalProperties map[string]json.RawMessage   `json:"-" absent:"kept"`
 }
 
 type SetCurrentSchemaUpdateAction string
@@ -1439,7 +1439,7 @@ const (
 type SetCurrentViewVersionUpdate struct {
 	Action               SetCurrentViewVersionUpdateAction `const:"set-current-view-version" json:"action"`
 	ViewVersionID        int64                             `json:"view-version-id"`
-	AdditionalProperties map[string]json.RawMessage        `json:"-"`
+	AdditionalProperties map[string]json.RawMessage        `json:"-" absent:"kept"`
 }
 
 type SetCurrentViewVersionUpdateAction string
@@ -1452,7 +1452,7 @@ const (
 type SetDefaultSortOrderUpdate struct {
 	Action               SetDefaultSortOrderUpdateAction `const:"set-default-sort-order" json:"action"`
 	SortOrderID          int64                           `json:"sort-order-id"`
-	AdditionalProperties map[string]json.RawMessage      `json:"-"`
+	AdditionalProperties map[string]json.RawMessage      `json:"-" absent:"kept"`
 }
 
 type SetDefaultSortOrderUpdateAction string
@@ -1465,7 +1465,7 @@ const (
 type SetDefaultSpecUpdate struct {
 	Action               SetDefaultSpecUpdateAction `const:"set-default-spec" json:"action"`
 	SpecID               int64                      `json:"spec-id"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type SetDefaultSpecUpdateAction string
@@ -1478,7 +1478,7 @@ const (
 type SetLocationUpdate struct {
 	Action               SetLocationUpdateAction    `const:"set-location" json:"action"`
 	Location             string                     `json:"location"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type SetLocationUpdateAction string
@@ -1491,7 +1491,7 @@ const (
 type SetPartitionStatisticsUpdate struct {
 	Action               SetPartitionStatisticsUpdateAction `const:"set-partition-statistics" json:"action"`
 	PartitionStatistics  PartitionStatisticsFile            `json:"partition-statistics"`
-	AdditionalProperties map[string]json.RawMessage         `json:"-"`
+	AdditionalProperties map[string]json.RawMessage         `json:"-" absent:"kept"`
 }
 
 type SetPartitionStatisticsUpdateAction string
@@ -1507,7 +1507,7 @@ type SetPredicate struct {
 	Term                 *Term                      `json:"term,omitempty"`
 	Type                 SetPredicateType           `json:"type"`
 	Values               Literals                   `json:"values"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type SetPredicateType string
@@ -1522,7 +1522,7 @@ const (
 type SetPropertiesUpdate struct {
 	Action               SetPropertiesUpdateAction  `const:"set-properties" json:"action"`
 	Updates              map[string]string          `json:"updates"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type SetPropertiesUpdateAction string
@@ -1541,7 +1541,7 @@ type SetSnapshotRefUpdate struct {
 	RefName              string                     `json:"ref-name"`
 	SnapshotID           int64                      `json:"snapshot-id"`
 	Type                 SetSnapshotRefUpdateType   `json:"type"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type SetSnapshotRefUpdateAction string
@@ -1566,7 +1566,7 @@ type SetStatisticsUpdate struct {
 
 	// Statistics refers to a file with column statistics of a snapshot.
 	Statistics           StatisticsFile             `json:"statistics"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type SetStatisticsUpdateAction string
@@ -1587,12 +1587,12 @@ type Snapshot struct {
 	SnapshotID           int64                      `json:"snapshot-id"`
 	Summary              SnapshotSummary            `json:"summary"`
 	TimestampMs          int64                      `json:"timestamp-ms"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type SnapshotSummary struct {
 	Operation            SnapshotSummaryOperation `json:"operation"`
-	AdditionalProperties map[string]string        `json:"-"`
+	AdditionalProperties map[string]string        `json:"-" absent:"kept"`
 }
 
 type SnapshotSummaryOperation string
@@ -1618,16 +1618,16 @@ type SortField struct {
 	NullOrder            NullOrder                  `json:"null-order"`
 	SourceID             int64                      `json:"source-id"`
 	Transform            Transform                  `json:"transform"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 // SortOrder defines the order of rows within data files.
 type SortOrder struct {
 	Fields []SortField `json:"fields"`
 
-	// A response must set OrderID. It is required and read-only, and is omitted if nil.
-	OrderID              *int64                     `json:"order-id,omitempty"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	// A response must set OrderID. It is required and read-only.
+	OrderID              *int64                     `json:"order-id,omitempty" response:"required"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 // StatisticsFile refers to a file with column statistics of a snapshot.
@@ -1637,14 +1637,14 @@ type StatisticsFile struct {
 	FileSizeInBytes       int64                      `json:"file-size-in-bytes"`
 	SnapshotID            int64                      `json:"snapshot-id"`
 	StatisticsPath        string                     `json:"statistics-path"`
-	AdditionalProperties  map[string]json.RawMessage `json:"-"`
+	AdditionalProperties  map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 // StorageCredential contains the settings for accessing files under a location prefix.
 type StorageCredential struct {
 	Config               map[string]string          `json:"config"`
 	Prefix               string                     `json:"prefix"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type StringTypeValue = string
@@ -1658,14 +1658,14 @@ type StructField struct {
 	Required             bool                       `json:"required"`
 	Type                 Type                       `json:"type"`
 	WriteDefault         *PrimitiveTypeValue        `json:"write-default,omitempty"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 // StructType is a list of fields with names and types.
 type StructType struct {
 	Fields               []StructField              `json:"fields"`
 	Type                 StructTypeType             `const:"struct" json:"type"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type StructTypeType string
@@ -1681,7 +1681,7 @@ type TableIdentifier struct {
 
 	// Namespace is the name of a namespace: a list of levels, outermost first.
 	Namespace            Namespace                  `json:"namespace"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 // TableMetadata is the complete state of a table, as in its metadata file.
@@ -1711,7 +1711,7 @@ type TimerResult struct {
 	Count                int64                      `json:"count"`
 	TimeUnit             string                     `json:"time-unit"`
 	TotalDuration        int64                      `json:"total-duration"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type TimestampNanoTypeValue = string
@@ -1742,7 +1742,7 @@ type TransformTerm struct {
 	Term                 TermReference              `json:"term"`
 	Transform            Transform                  `json:"transform"`
 	Type                 TransformTermType          `const:"transform" json:"type"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type TransformTermType string
@@ -1755,7 +1755,7 @@ const (
 // Deprecated: the spec marks it as deprecated.
 type TrueExpression struct {
 	Type                 TrueExpressionType         `const:"true" json:"type"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type TrueExpressionType string
@@ -1776,7 +1776,7 @@ type UnaryPredicate struct {
 	// Deprecated: the spec marks it as deprecated.
 	Term                 *Term                      `json:"term,omitempty"`
 	Type                 UnaryPredicateType         `json:"type"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 type UnaryPredicateType string
@@ -1794,7 +1794,7 @@ type UnregisterTableResult struct {
 	// Metadata is the complete state of a table, as in its metadata file.
 	Metadata             TableMetadata              `json:"metadata" null:"false"`
 	MetadataLocation     string                     `json:"metadata-location"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 // UpdateNamespacePropertiesRequest contains the properties to set and the keys to delete.
@@ -1809,13 +1809,13 @@ type UpdateNamespacePropertiesResponse struct {
 	Missing              nullable.Nullable[[]string] `json:"missing,omitempty"`
 	Removed              []string                    `json:"removed"`
 	Updated              []string                    `json:"updated"`
-	AdditionalProperties map[string]json.RawMessage  `json:"-"`
+	AdditionalProperties map[string]json.RawMessage  `json:"-" absent:"kept"`
 }
 
 type UpgradeFormatVersionUpdate struct {
 	Action               UpgradeFormatVersionUpdateAction `const:"upgrade-format-version" json:"action"`
 	FormatVersion        int64                            `json:"format-version"`
-	AdditionalProperties map[string]json.RawMessage       `json:"-"`
+	AdditionalProperties map[string]json.RawMessage       `json:"-" absent:"kept"`
 }
 
 type UpgradeFormatVersionUpdateAction string
@@ -1870,7 +1870,7 @@ type ViewVersion struct {
 	Summary              map[string]string          `json:"summary"`
 	TimestampMs          int64                      `json:"timestamp-ms"`
 	VersionID            int64                      `json:"version-id"`
-	AdditionalProperties map[string]json.RawMessage `json:"-"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
 // MarshalJSON writes the fields and AdditionalProperties as one object.

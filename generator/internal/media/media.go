@@ -6,16 +6,22 @@ import (
 	"strings"
 )
 
-// JSON is the standard JSON media type.
-const JSON = "application/json"
+// The standard media types of JSON and of forms.
+const (
+	JSON      = "application/json"
+	Form      = "application/x-www-form-urlencoded"
+	Multipart = "multipart/form-data"
+)
 
 // Base returns a media type in lower case and without its parameters.
-func Base(mediaType string) string { return strings.TrimSpace(UntrimmedBase(mediaType)) }
-
-// UntrimmedBase is like [Base], but keeps any whitespace around the type.
-func UntrimmedBase(mediaType string) string {
+func Base(mediaType string) string {
 	base, _, _ := strings.Cut(strings.ToLower(mediaType), ";")
-	return base
+	return strings.TrimSpace(base)
+}
+
+// IsJSON reports whether a media type is JSON, with or without parameters.
+func IsJSON(mediaType string) bool {
+	return Base(mediaType) == JSON || strings.HasSuffix(Base(mediaType), "+json")
 }
 
 // IsUnofficialJSON reports whether mediaType is a legacy name for JSON. The input field for such a

@@ -14,6 +14,9 @@ import (
 // Annotations are the keywords that only document a schema. They are not inherited through allOf.
 var Annotations = []string{"description", "summary", "title", "example", "examples", "deprecated", "default", "$comment"}
 
+// RawKeywords are the schema keywords that no generated Go type can express.
+var RawKeywords = []string{"patternProperties", "prefixItems", "if", "then", "else", "dependentSchemas", "$dynamicRef", "unevaluatedItems"}
+
 // Simplify rewrites a spec's schemas in place.
 func Simplify(d *document.Document) {
 	var schemas []schema
@@ -22,9 +25,11 @@ func Simplify(d *document.Document) {
 
 	simplifySchemas(schemas)
 
-	d.WalkStructure(func(_ document.Pointer, n *document.Node) {
+	d.WalkStructure(func(at document.Pointer, n *document.Node) {
 		if n.Has("in") && n.Has("schema") {
 			simplifyParameter(d, n)
+		} else if isRequestBody(at) {
+			simplifyBody(d, n.Get("content"))
 		}
 	})
 }

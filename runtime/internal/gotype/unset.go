@@ -7,6 +7,9 @@ import (
 	"strconv"
 )
 
+// ErrUnset is wrapped by the error for a response that lacks a required value.
+var ErrUnset = errors.New("not set")
+
 // CheckUnions returns an error naming the field if v requires a union or raw JSON that was never
 // set. It walks the whole value, which must be acyclic, so callers encode the value first and call
 // it only if the result looks suspect.
@@ -16,9 +19,9 @@ func CheckUnions(v reflect.Value) error {
 	case !found:
 		return nil
 	case pointer == "":
-		return errors.New("the union " + reflect.Indirect(v).Type().Name() + " is not set; call one of its From methods")
+		return fmt.Errorf("the union %s is %w; call one of its From methods", reflect.Indirect(v).Type().Name(), ErrUnset)
 	}
-	return fmt.Errorf("the required field %s is not set; if it is a union, call one of its From methods", pointer)
+	return fmt.Errorf("the required field %s is %w; if it is a union, call one of its From methods", pointer, ErrUnset)
 }
 
 // IsUnset reports whether v is a union that was never set, or a pointer to such a union.

@@ -41,11 +41,11 @@ func newConfig(v values) ([]byte, error) {
 
 // icebergSetting matches a paragraph of newConfig's result that only Iceberg's spec needs: the
 // comment, the key, and any list of names.
-var icebergSetting = regexp.MustCompile(`\n(?:#.*\n)+(raw|also|optional|rules):(?: \[(.*)\])?\n`)
+var icebergSetting = regexp.MustCompile(`\n(?:#.*\n)+(raw|optional|rules):(?: \[(.*)\])?\n`)
 
 // pruneConfig removes the names that a spec lacks from newConfig's result, and any setting left
-// without a name. Another API gets none of these settings, because its createView or TableMetadata
-// would have nothing to do with Iceberg's.
+// without a name. Another API gets none of these settings, because its TableMetadata would
+// have nothing to do with Iceberg's.
 func pruneConfig(text []byte, d *document.Document) []byte {
 	isIceberg := derivesFromIceberg(d)
 	return icebergSetting.ReplaceAllFunc(text, func(paragraph []byte) []byte {
@@ -59,20 +59,12 @@ func pruneConfig(text []byte, d *document.Document) []byte {
 	})
 }
 
-// hasName reports whether the spec defines name, an entry of the raw, optional or also setting.
+// hasName reports whether the spec defines name, an entry of the raw or optional setting.
 func hasName(d *document.Document, key, name string) bool {
-	switch key {
-	case "raw":
+	if key == "raw" {
 		return d.Lookup(document.SchemaPointer(name)) != nil
-	case "optional":
-		return repair.CheckOptional(d, name) == nil
 	}
-	for _, op := range d.Operations() {
-		if op.Get("operationId").Str() == name {
-			return true
-		}
-	}
-	return false
+	return repair.CheckOptional(d, name) == nil
 }
 
 // completeConfig adds the settings that the starter server requires to an existing configuration.
@@ -86,9 +78,6 @@ func (p *Project) completeConfig(config generator.Config) error {
 	}
 	if optional := union(config.Optional, "CreateViewRequest.properties"); !slices.Equal(optional, config.Optional) {
 		changes["optional"] = "[" + strings.Join(optional, ", ") + "]"
-	}
-	if also := union(config.Also, "createView"); !slices.Equal(also, config.Also) && !slices.Contains(config.Except, "createView") {
-		changes["also"] = "[" + strings.Join(also, ", ") + "]"
 	}
 	if len(changes) == 0 {
 		return nil

@@ -15,8 +15,11 @@ import (
 // both the prefix and the error schema still needs Iceberg's settings, and suits the starter
 // server.
 func derivesFromIceberg(d *document.Document) bool {
-	return icebergspec.Matches(d) ||
-		hasName(d, "also", "createView") && hasName(d, "raw", "TableMetadata") && hasName(d, "raw", "ViewMetadata")
+	hasCreateView := false
+	for _, op := range d.Operations() {
+		hasCreateView = hasCreateView || op.Get("operationId").Str() == "createView"
+	}
+	return icebergspec.Matches(d) || hasCreateView && hasName(d, "raw", "TableMetadata") && hasName(d, "raw", "ViewMetadata")
 }
 
 // isOtherAPI reports whether text is the OpenAPI spec of an API other than Iceberg's.

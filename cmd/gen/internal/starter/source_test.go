@@ -21,7 +21,7 @@ paths:
       parameters: [{name: Idempotency-Key, in: header, schema: {type: string}}]
       responses: {"204": {description: added}}
 `
-	commonSettings = "out: catalog\npackage: catalog\nrouter: echo\nvalidate: true\n"
+	commonSettings = "out: catalog\npackage: catalog\nrouter: echo\n"
 )
 
 // settingsOf returns the planned configuration without its comments and blank lines.
@@ -38,17 +38,17 @@ func TestSettingsMatchSpec(t *testing.T) {
 	t.Parallel()
 	const schemas = "components:\n  schemas:\n    TableMetadata: {type: object}\n    CreateViewRequest: {required: [properties]}\n"
 	const catalog = "spec: " + specFile + "\nout: catalog\npackage: catalog\nrouter: echo\n"
-	const allSettings = "raw: [TableMetadata, ViewMetadata]\nvalidate: true\nalso: [createView]\n" +
+	const allSettings = "raw: [TableMetadata, ViewMetadata]\n" +
 		"optional: [CreateViewRequest.properties]\nrules:\n"
 	namespaces := strings.Replace(orders, "/orders", "/v1/{prefix}/namespaces", 1)
 	for name, test := range map[string]struct{ spec, want string }{
 		"other API":       {orders, "spec: own.yaml\n" + commonSettings},
 		"other header":    {strings.Replace(orders, "Idempotency-Key", "Request-Token", 1), "spec: own.yaml\n" + commonSettings},
 		"Iceberg's names": {strings.Replace(orders, "createOrder", "createView", 1) + schemas, "spec: own.yaml\n" + commonSettings},
-		"only namespaces": {namespaces, catalog + "validate: true\nrules:\n"},
+		"only namespaces": {namespaces, catalog + "rules:\n"},
 		"some of the names": {
 			namespaces + schemas,
-			catalog + "raw: [TableMetadata]\nvalidate: true\noptional: [CreateViewRequest.properties]\nrules:\n",
+			catalog + "raw: [TableMetadata]\noptional: [CreateViewRequest.properties]\nrules:\n",
 		},
 		"all of the names, in another layout": {
 			strings.NewReplacer("{prefix}", "{catalog}", "IcebergErrorResponse", "Failure").Replace(string(spec.Document())),

@@ -48,10 +48,10 @@ func TestPlan(t *testing.T) {
 	}{
 		"empty folder": {want: files{
 			"router.go": "labstack/echo/v4", "README.md": "go run .", ".gitignore": "/.venv\n",
-			"onceberg.yaml": "validate: true", summariesFile: "createTable", specFile: "openapi", next: "go run .",
+			"onceberg.yaml": "router: echo", summariesFile: "createTable", specFile: "openapi", next: "go run .",
 		}},
 		"only the generated package": {generate: true, want: files{
-			"main.go": "", "onceberg.yaml": "also: [createView]", specFile: "openapi", next: "go tool gen stubs --dir server",
+			"main.go": "", "onceberg.yaml": "raw: [TableMetadata", specFile: "openapi", next: "go tool gen stubs --dir server",
 			"catalog/generate.go": "package catalog\n\n//go:generate go tool gen --config ../onceberg.yaml\n",
 		}},
 		"only the generated package, again": {
@@ -78,7 +78,7 @@ func TestPlan(t *testing.T) {
 			files: files{"go.mod": goMod, "README.md": "ours", "onceberg.yaml": "spec: s.yaml\nout: gen/api\npackage: api\nrouter: echo5 # ours\nraw: [Schema, CommitTableRequest]"},
 			want: files{
 				"router.go": "echo/v5", "tables.go": `catalog "acme/lake/gen/api"`, "s.yaml": "openapi", "README.md": "",
-				"onceberg.yaml": "# ours\nraw: [Schema, TableMetadata, ViewMetadata]\nalso: [createView]", next: "also: [createView]",
+				"onceberg.yaml": "# ours\nraw: [Schema, TableMetadata, ViewMetadata]\noptional: [", next: "optional: [",
 			},
 		},
 		"own spec has the doc comments": {

@@ -45,7 +45,7 @@ var shapes = codec.Shapes{
 }
 
 // exactChecker applies all of the spec's constraints. It tells similar union variants apart,
-// validates idempotency keys, and removes writeOnly properties from responses.
+// validates idempotency keys, and applies writeOnly and readOnly to responses.
 var exactChecker = codec.CheckerFor(codec.Shapes{
 	"=integer": {
 		Types: codec.JSONInteger,

@@ -22,14 +22,11 @@ func TestUnknownMembersSurviveAChange(t *testing.T) {
 	loan := parse[Loan](t, `{"readers":[{"card":"a","Card":1e400},{"x":null},{}],"y":[1]}`)
 	loan.Readers[0].Card, loan.Readers[2].Card = "b", "c"
 	text, err := json.Marshal(loan)
-	wantJSON(t, err, json.RawMessage(text), `{"readers":[{"card":"b","Card":1e400},{"x":null},{"card":"c"}],"y":[1]}`)
+	wantJSON(t, err, json.RawMessage(text), `{"readers":[{"card":"b","Card":1e400},{"card":"","x":null},{"card":"c"}],"y":[1]}`)
 }
 
-func TestAbsentRequiredPropertyStaysAbsent(t *testing.T) {
-	loan := parse[Loan](t, `{"readers":[{}]}`)
-	wantResponse(t, loan, `{"readers":[{}]}`)
-	delete(loan.Readers[0].AdditionalProperties, "card")
-	wantResponse(t, loan, `{"readers":[{"card":""}]}`)
+func TestAbsentRequiredPropertyIsSent(t *testing.T) {
+	wantResponse(t, parse[Loan](t, `{"readers":[{}]}`), `{"readers":[{"card":""}]}`)
 }
 
 func TestUnknownMemberHidesNoError(t *testing.T) {

@@ -111,17 +111,19 @@ func TestUnsetReadOnlyIsOnlyInResponses(t *testing.T) {
 	var either Either
 	wantJSON(t, either.FromShelf(Shelf{}), either, `{}`)
 
-	want := `{"shelf":{"keeper":null}}`
-	if _, isPointer := any(Shelf{}.Titles).(*Books); !isPointer {
-		want = `{"shelf":{"keeper":null,"labels":{},"titles":[]}}`
-	}
-	wantResponse(t, Loan{Shelf: &Shelf{}}, want)
-	wantResponse(t, parse[Loan](t, `{"shelf":{}}`), want)
+	const want = `{"shelf":{"id":0,"keeper":null,"labels":{},"titles":[]}}`
+	wantResponse(t, Loan{Shelf: &Shelf{ID: new(int64)}}, want)
+	wantResponse(t, parse[Loan](t, `{"shelf":{"id":0}}`), want)
+	wantResponse(t, Loan{Shelf: &Shelf{}}, `{"error":{"message":"Internal server error","type":"InternalServerException","code":500}}`)
 }
 
-func TestUnsetVariantFieldsOverwriteTheHolder(t *testing.T) {
-	slip := Slip{Copies: 2, Days: nullable.NewNullableWithValue[int64](3), Marks: []string{"a"}, Name: "n", Rate: "1.5"}
-	wantJSON(t, slip.FromFullSlip(FullSlip{}), slip, `{"copies":2,"days":null,"marks":[],"name":"n","rate":0}`)
+func TestUnsetVariantFieldsKeepTheHolders(t *testing.T) {
+	own := Slip{Copies: 2, Days: nullable.NewNullableWithValue[int64](3), Marks: []string{"a"}, Name: "n", Rate: "1.5"}
+	slip := own
+	wantJSON(t, slip.FromFullSlip(FullSlip{}), slip, `{"copies":2,"days":3,"marks":["a"],"name":"n","rate":1.5}`)
+	slip = own
+	cleared := FullSlip{Days: nullable.NewNullNullable[int64](), Marks: []string{}, Rate: "0"}
+	wantJSON(t, slip.FromFullSlip(cleared), slip, `{"copies":2,"days":null,"marks":[],"name":"n","rate":0}`)
 }
 
 func TestWriteOnlyIsNotSent(t *testing.T) {
