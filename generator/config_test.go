@@ -28,6 +28,7 @@ func TestReadConfigErrors(t *testing.T) {
 		"spec: a\n---\nsecret-fields: [b]":   "line 2: the file contains more than one YAML document",
 		"spec: a\n---\n---\nout: b":          "line 3: the file contains more than one YAML document",
 		"---\n# none\n---\ncolour: red\n---": "line 4: field colour not found",
+		"also: [*]":                          "has a * without quotes",
 		"spec: a\nspec: b":                   `line 2: mapping key "spec" already defined at line 1`,
 	} {
 		file := filepath.Join(t.TempDir(), "onceberg.yaml")

@@ -81,3 +81,25 @@ func TestBodyTypes(t *testing.T) {
 		}
 	}
 }
+
+func TestFormInAnotherCharsetStaysBytes(t *testing.T) {
+	t.Parallel()
+	code, r := generateFrom(t, map[string]string{"api.yaml": refundsSpec(bodyOf(formType+"; charset=Shift_JIS", refundForm))})
+	expectWarning(t, r, "unchecked bytes", "with an overlay")
+	if !strings.Contains(code, "Body []byte") {
+		t.Errorf("the body isn't bytes:\n%s", code)
+	}
+}
+
+func TestOptionalReachesIntoAllOf(t *testing.T) {
+	t.Parallel()
+	const components = "components: {schemas: {Child: {allOf: [{properties: {a: {type: string}}}, {required: [n], properties: {n: {type: string}}}]}}}\n"
+	code, r := generateFrom(t, map[string]string{
+		"api.yaml":      refundsSpec(bodyOf("application/json", "{schema: {$ref: '#/components/schemas/Child'}}")) + components,
+		"onceberg.yaml": "optional: [Child.n]",
+	})
+	expectWarning(t, r, "", "")
+	if !strings.Contains(code, "N *string") || strings.Contains(code, "Required:") {
+		t.Errorf("n is still required:\n%s", code)
+	}
+}

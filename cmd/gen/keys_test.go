@@ -44,6 +44,8 @@ func TestOperationsThatAcceptAKey(t *testing.T) {
 		{"PayPal-Request-Id", "X-Request-Id", "", "Paypal-Request-Id pay"},
 		{"Idempotency-Reference", "", "", "Idempotency-Reference pay"},
 		{"Idempotency-Key Idempotency-Scope", "", "", "Idempotency-Key pay"},
+		{"Idempotency-Key", "Idempotency-TTL X-Idempotency-Valid", "", "Idempotency-Key pay"},
+		{"X-Idempotent", "", "", "Idempotency-Key"},
 		{"X-Idempotency-Key", "", "--also=refund", "X-Idempotency-Key pay refund"},
 		{"X-Idempotency-Key", "", "--also=refund --only=refund", "X-Idempotency-Key refund"},
 		{"X-Idempotency-Key", "Idempotency-Key", "--except=refund", "X-Idempotency-Key pay"},
@@ -57,6 +59,20 @@ func TestOperationsThatAcceptAKey(t *testing.T) {
 		r := reportOn(headersSpec(c.pay, c.refund), flags...)
 		if got := keysOf(t, r); got != c.want || strings.Contains(c.flags, "*") && r.stderr != "" {
 			t.Errorf("%+v: got %q and the warnings %q", c, got, r.stderr)
+		}
+	}
+}
+
+func TestFlagsAreNoKeyHeaders(t *testing.T) {
+	t.Parallel()
+	for name, schema := range map[string]string{
+		"Require-Idempotency-Key": "{anyOf: [{type: boolean}, {type: 'null'}]}",
+		"X-Idempotency":           "{type: string, enum: ['on', 'off']}",
+		"Idempotency-First-Sent":  "{type: string, format: date-time}",
+	} {
+		spec := strings.Replace(headersSpec(name, ""), "{type: string}", schema, 1)
+		if got := keysOf(t, reportOn(spec, "--format=json")); got != "Idempotency-Key" {
+			t.Errorf("%s with the schema %s gives the keys %q", name, schema, got)
 		}
 	}
 }

@@ -27,7 +27,6 @@ func TestHeavyMessagesNameFlagOrKey(t *testing.T) {
 	colliding := spec(key+", {name: a_b, in: query, schema: {}}, {name: aB, in: query, schema: {}}", "")
 	extended := spec(key, response("200", "{properties: {b: {type: string, x-go-name: C}}}"))
 	secret := spec(key, response("200", "{required: [password], properties: {password: {type: string}}}"))
-	unenforced := spec(key+", {name: b, in: query, schema: {type: string, pattern: '(?=a)'}}", "")
 	text, err := os.ReadFile(icebergSpec)
 	if err != nil {
 		t.Fatal(err)
@@ -59,7 +58,6 @@ func TestHeavyMessagesNameFlagOrKey(t *testing.T) {
 		{analysing, keyed, "ignored-headers", "[b]", "--ignored-headers: no", " ignored-headers: no"},
 		{analysing, keyed, "rules", "{b: {effect: unknown}}", "--rules: the spec has no", " rules: the spec has no"},
 		{analysing, keyed, "rules", "{a: {effect: none}}", "operation under --except", "operation under except"},
-		{analysing + " diff", unenforced, "validate", "true", "--validate does not enforce", " validate in FILE does not enforce"},
 		{analysing + " diff", colliding, "", "", "and set --go-names\n", `and set "go-names: true" in FILE`},
 		{analysing + " diff", extended, "", "", "set --router none", `set "router: none" in FILE`},
 		{analysing + " diff", secret, "", "", "under --stored-fields", "under stored-fields in FILE\n"},

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
@@ -219,12 +220,16 @@ func (s flatSchema) propertyNames() []string {
 // since they appear only in responses.
 func (f *flattener) required(s flatSchema) []string { return f.requiredIf(s, false) }
 
+// inlineMembers matches the end of a pointer that leads from a schema into its allOf.
+var inlineMembers = regexp.MustCompile(`(/allOf/\d+)+$`)
+
 // requiredIf returns the required properties that are readOnly, or those that aren't.
 func (f *flattener) requiredIf(s flatSchema, readOnly bool) []string {
 	var names []string
 	for _, part := range s.parts {
+		owner := componentName(document.Pointer(inlineMembers.ReplaceAllString(string(part.at), "")))
 		for _, name := range part.Get("required").Strings() {
-			optional := slices.Contains(f.opts.Optional, componentName(part.at)+"."+name)
+			optional := slices.Contains(f.opts.Optional, owner+"."+name)
 			if !optional && !slices.Contains(names, name) && f.child(s, "properties", name).isTrue("readOnly") == readOnly {
 				names = append(names, name)
 			}

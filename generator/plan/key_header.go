@@ -16,9 +16,11 @@ const AllMutations = "*"
 var (
 	// keyName matches names such as X-Idempotency-Token, and the headers of OASIS Repeatable Requests
 	// and PayPal. Other request IDs are usually for tracing.
-	keyName = regexp.MustCompile(`(?i)^[\w.-]*idempoten[\w.-]*(key|token|id)$|^(repeatability|paypal)-request-id$`)
-	// relatedName also matches headers that accompany a key, such as Idempotency-TTL.
-	relatedName = regexp.MustCompile(`(?i)^[\w.-]*idempoten[\w.-]*$`)
+	keyName = regexp.MustCompile(`(?i)^[\w.-]*idempoten[cety]+([\w.-]*[_.-])?(key|token|id)$|^(repeatability|paypal)-request-id$`)
+	// likelyName matches other names for a key, such as Idempotency-Reference, unless settingName
+	// matches too. Mistaking a constant header for the key would swallow requests.
+	likelyName  = regexp.MustCompile(`(?i)^[\w.-]*idempotenc[\w.-]*$`)
+	settingName = regexp.MustCompile(`(?i)ttl|expir|time|window|scope|mode|policy|replay|retr[iy]|attempt|status|version|enabl|valid|check|requir`)
 )
 
 // KeyHeaders returns the distinct names of the idempotency key headers that the given operations
@@ -38,25 +40,33 @@ func KeyHeaders(d *document.Document, operations ...document.Pointer) []string {
 	return names
 }
 
-// keyHeadersOf returns an operation's key headers. If no name is clearly that of a key, any related
-// header that takes free text counts.
+// keyHeadersOf returns an operation's key headers. If no name is clearly that of a key, a likely one
+// that takes free text counts.
 func keyHeadersOf(d *document.Document, operation document.Pointer) []string {
-	item := d.Root.At("paths", operation.Tokens()[1])
-	var keys, related []string
-	for _, parameter := range slices.Concat(item.Get("parameters").Elements(), d.Lookup(operation).Get("parameters").Elements()) {
-		parameter = d.Resolve(parameter)
-		schema := d.Resolve(parameter.Get("schema"))
-		isFreeText := allows(schema.Get("type").Strings(), "string") && !schema.Has("enum") && !schema.Has("const")
-		switch name := parameter.Get("name").Str(); {
-		case parameter.Get("in").Str() != "header":
-		case keyName.MatchString(name):
-			keys = append(keys, name)
-		case relatedName.MatchString(name) && isFreeText:
-			related = append(related, name)
+	item := document.Pointer("/paths").To(operation.Tokens()[1])
+	var keys, likely []string
+	for _, list := range []document.Pointer{item.To("parameters"), operation.To("parameters")} {
+		for i := range d.Lookup(list).Elements() {
+			at, parameter := d.ResolveAt(list.Index(i))
+			name := parameter.Get("name").Str()
+			isLikely := likelyName.MatchString(name) && !settingName.MatchString(name)
+			if parameter.Get("in").Str() != "header" || !isLikely && !keyName.MatchString(name) {
+				continue
+			}
+			f := &flattener{doc: d, discriminated: declaredDiscriminator}
+			schema := f.flatten(at.To("schema"))
+			hasOtherFormat := func(s schemaAt) bool { return s.Has("format") && s.Get("format").Str() != "uuid" }
+			switch types := f.types(schema); {
+			case slices.Contains(types, "boolean") || schema.has("enum", "const"): // a flag
+			case keyName.MatchString(name):
+				keys = append(keys, name)
+			case allows(types, "string") && !slices.ContainsFunc(schema.parts, hasOtherFormat):
+				likely = append(likely, name)
+			}
 		}
 	}
 	if keys == nil {
-		return related
+		return likely
 	}
 	return keys
 }

@@ -131,6 +131,6 @@ func goPattern(pattern string) string {
 
 // warnUnenforced warns that the handlers won't enforce a limit even though Options.Validate is set.
 func (b *shapeBuilder) warnUnenforced(at document.Pointer, limit string) {
-	b.warnOnce(at, b.opts.Source.Where("validate")+" does not enforce "+limit+
+	b.warnOnce(at, "handlers do not enforce "+limit+
 		"; check the value in your function, and remove the keyword with an overlay")
 }

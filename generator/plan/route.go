@@ -140,8 +140,7 @@ func (b *builder) warnAboutAmbiguousOperations(p *Plan) {
 			default:
 				hasPair = true
 				b.warn(operationPointer(op), "Middleware and Protect may mistake %s for %s, because under a base path, "+
-					"%s also matches the end of its path; change one of the paths, start both with the base path, "+
-					"or remove it with http.StripPrefix before the guard", op.ID, other.ID, other.Path)
+					"%s also matches the end of its path; set runtime.Config.BasePath", op.ID, other.ID, other.Path)
 			}
 		}
 	}

@@ -94,6 +94,11 @@ func (b *builder) setBody(op *Operation, operationAt document.Pointer) {
 				op.MultipartNumberShape = name
 			}
 		}
+		isUnreadForm := media.Base(mediaType) == FormType && !media.HasKnownCharset(mediaType)
+		if isUnreadForm && body.At("content", mediaType).Has("schema") && !b.opts.TableOnly {
+			b.warn(at.To("content", mediaType), "a form in this charset is passed on as unchecked bytes; "+
+				"check it in your function, and remove its schema with an overlay")
+		}
 		source := schemaSource(body.Get("content"), mediaType)
 		schema := b.shapes.flatten(at.To("content", source, "schema"))
 		if named, ok := repaired.At("content", source, "schema").Ref(); ok && componentName(schema.at) == "" {

@@ -142,8 +142,9 @@ func (r *repairer) applyOptionalOption(properties []string) {
 			return
 		}
 		schema, property, _ := strings.Cut(entry, ".")
-		required := r.schemas().At(schema, "required")
-		required.Items = slices.DeleteFunc(required.Items, func(item *document.Node) bool { return item.Text == property })
+		for _, required := range listsThatRequire(r.schemas().Get(schema), property) {
+			required.Items = slices.DeleteFunc(required.Items, func(item *document.Node) bool { return item.Text == property })
+		}
 		r.report("optional", document.SchemaPointer(schema).To("required"), "%s is optional, as configured", property)
 	}
 }
@@ -151,10 +152,22 @@ func (r *repairer) applyOptionalOption(properties []string) {
 // CheckOptional returns an error unless an entry of Options.Optional names a required property.
 func CheckOptional(d *document.Document, entry string) error {
 	schema, property, _ := strings.Cut(entry, ".")
-	if !slices.Contains(d.Lookup(document.SchemaPointer(schema)).Get("required").Strings(), property) {
+	if listsThatRequire(d.Lookup(document.SchemaPointer(schema)), property) == nil {
 		return fmt.Errorf("optional: %q is not a required property; write Schema.property, with the schema that requires it", entry)
 	}
 	return nil
+}
+
+// listsThatRequire returns the required keywords that name a property, in a schema and in the inline
+// members of its allOf.
+func listsThatRequire(schema *document.Node, property string) (lists []*document.Node) {
+	if slices.Contains(schema.Get("required").Strings(), property) {
+		lists = append(lists, schema.Get("required"))
+	}
+	for _, member := range schema.Get("allOf").Elements() {
+		lists = append(lists, listsThatRequire(member, property)...)
+	}
+	return lists
 }
 
 // uniqueName returns name, appending the lowest free number from 2 up if it is taken.

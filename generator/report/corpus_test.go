@@ -14,8 +14,8 @@ import (
 func TestCorpusIceberg(t *testing.T) {
 	t.Parallel()
 	for file, want := range map[string]string{
-		"iceberg-main-2026-08-21.yaml": "35 operations, 17 declare Idempotency-Key, 17 idempotent",
-		"iceberg-1.11.0.yaml":          "32 operations, 16 declare Idempotency-Key, 16 idempotent",
+		"iceberg-main-2026-08-21.yaml": "35 operations, 18 idempotent (17 declare Idempotency-Key, and gen adds 1)",
+		"iceberg-1.11.0.yaml":          "32 operations, 17 idempotent (16 declare Idempotency-Key, and gen adds 1)",
 		"iceberg-1.6.1.yaml":           "25 operations, 0 declare Idempotency-Key, 0 idempotent",
 	} {
 		spec := upstream.Spec(t, file)

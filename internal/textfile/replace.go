@@ -11,17 +11,16 @@ import (
 // Replace is like os.WriteFile, but goes through a temporary file, so that an interrupt or a full
 // disk leaves the old content intact. It follows symbolic links and keeps the file's permissions.
 func Replace(name string, content []byte) error {
-	mode := os.FileMode(0o666)
-	if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() { // such as /dev/stdout
-		return os.WriteFile(name, content, mode)
-	} else if err == nil {
-		mode = info.Mode().Perm()
+	old, err := os.Stat(name)
+	if err != nil || !old.Mode().IsRegular() { // new, or a device such as /dev/null
+		return os.WriteFile(name, content, 0o666)
 	}
 	if target, err := filepath.EvalSymlinks(name); err == nil {
 		name = target
 	}
-	if temporary, err := os.OpenFile(fmt.Sprintf("%s.%d.tmp", name, os.Getpid()), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, mode); err == nil {
+	if temporary, err := os.Create(fmt.Sprintf("%s.%d.tmp", name, os.Getpid())); err == nil {
 		defer os.Remove(temporary.Name())
+		_ = temporary.Chmod(old.Mode().Perm()) // some file systems have no permissions
 		_, err := temporary.Write(content)
 		if err := errors.Join(err, temporary.Close()); err != nil {
 			return err

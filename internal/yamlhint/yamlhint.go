@@ -23,6 +23,7 @@ var likelyCauses = []cause{
 	{regexp.MustCompile(`^ *\t\s*[\w/$'-]`), tab},
 	{regexp.MustCompile(`^\s*(\S+:)?\x{a0}`), space},
 	{regexp.MustCompile(`^\s*[“”]\S+[“”]:`), "has typographic quotes"},
+	{regexp.MustCompile(`^[\w-]+: \[?\*\]?\s*$|^\s*- \*\s*$`), "has a * without quotes"},
 	{regexp.MustCompile(`^\s*(//|/\*) `), "has a comment that does not begin with #"},
 }
 

@@ -13,6 +13,7 @@ func (d *decoder) readObject(s *linkedShape, t *gotype.Type, v reflect.Value) (s
 	var decoded uint64 // a bit for each field
 	entries := prepareMap(t, v)
 	own := d.score.own // excludes the properties of nested objects
+	var readOnly []string
 	for more := d.Open('}'); more; more = d.More('}') {
 		name, i, j := d.readName(s, t)
 		shape := s.values
@@ -29,6 +30,9 @@ func (d *decoder) readObject(s *linkedShape, t *gotype.Type, v reflect.Value) (s
 		}
 		if d.isRanking {
 			own += d.scoreProperty(s, i)
+			if _, ok := s.readOnly[string(name)]; ok {
+				readOnly = append(readOnly, string(name))
+			}
 		}
 		switch {
 		case j >= 0:
@@ -53,6 +57,9 @@ func (d *decoder) readObject(s *linkedShape, t *gotype.Type, v reflect.Value) (s
 		size++
 	}
 	d.score.own = own
+	if d.isRanking && d.isResponse && len(readOnly) < len(s.readOnly) {
+		d.noteGaps(s, readOnly, size)
+	}
 	return size, d.checkRequired(s, present, t, v, decoded)
 }
 

@@ -27,15 +27,26 @@ type score struct {
 	declared int // declared properties at any depth
 	nulls    int // properties accepted only because null counts as absent
 	ignored  int // properties accepted only by ignoring them
+
+	gaps *gaps // only in a response
 }
 
 func (s score) plus(other score) score {
-	return score{s.own + other.own, s.declared + other.declared, s.nulls + other.nulls, s.ignored + other.ignored}
+	return score{s.own + other.own, s.declared + other.declared, s.nulls + other.nulls, s.ignored + other.ignored, s.gaps.join(other.gaps)}
 }
 
 // compare returns a negative number if s is the better score.
 func (s score) compare(other score) int {
 	return cmp.Or(other.own-s.own, other.declared-s.declared, s.nulls-other.nulls, s.ignored-other.ignored)
+}
+
+// beats reports whether s is the better score. In a response, a variant that lacks nothing wins
+// unless it ignores more properties.
+func (s score) beats(other score) bool {
+	if (s.gaps == nil) == (other.gaps == nil) {
+		return s.compare(other) < 0
+	}
+	return s.ignored < other.ignored || s.ignored == other.ignored && s.gaps == nil
 }
 
 // scoreProperty adds the property whose value comes next to the score. index is its position in
@@ -71,7 +82,7 @@ func (d *decoder) improveScore(variants []*linkedShape, start jsonread.Reader) {
 		}
 		d.Reader = start
 		d.score = score{}
-		if d.readValue(variant, nil, reflect.Value{}, false) == nil && d.score.compare(best) < 0 {
+		if d.readValue(variant, nil, reflect.Value{}, false) == nil && d.score.beats(best) {
 			best = d.score
 		}
 		d.rankBudget -= budget - d.rereadBudget
@@ -109,37 +120,19 @@ func (s *linkedShape) fit(text []byte, level strictness, isRanking bool) (strict
 // RankVariants returns the indexes of the variants in the named shape's AnyOf that allow the
 // union's JSON type. Valid variants come first, ordered by how many of its properties they declare.
 func (c *Checker) RankVariants(union []byte, shape string) []int {
-	var indexes []int
-	for _, r := range rank(c.shape(shape).orAny().anyOf, union) {
-		indexes = append(indexes, r.index)
-	}
-	return indexes
-}
-
-// ranking says how well a union's variant describes a value.
-type ranking struct {
-	index int
-	level strictness
-	score score
-}
-
-// compare returns a negative number if r is the better ranking.
-func (r ranking) compare(other ranking) int {
-	return cmp.Or(cmp.Compare(r.level, other.level), r.score.compare(other.score))
-}
-
-// rank returns the variants that allow the JSON type of text, best first.
-func rank(variants []*linkedShape, text []byte) []ranking {
-	r := jsonread.New(text)
+	variants := c.shape(shape).orAny().anyOf
+	levels := make([]strictness, len(variants))
+	scores := make([]score, len(variants))
+	r := jsonread.New(union)
 	found := nextType(&r)
-	ranked := make([]ranking, 0, len(variants))
+	var ranked []int
 	for i, variant := range variants {
 		if variant.types.allows(found) {
-			level, points := variant.fit(text, allLimits, true)
-			ranked = append(ranked, ranking{i, level, points})
+			levels[i], scores[i] = variant.fit(union, allLimits, true)
+			ranked = append(ranked, i)
 		}
 	}
-	slices.SortStableFunc(ranked, ranking.compare)
+	slices.SortStableFunc(ranked, func(a, b int) int { return cmp.Or(cmp.Compare(levels[a], levels[b]), scores[a].compare(scores[b])) })
 	return ranked
 }
 

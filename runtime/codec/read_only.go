@@ -1,119 +1,104 @@
 package codec
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
+	"maps"
+	"reflect"
 	"slices"
-	"strconv"
 
-	"github.com/onceberg/onceberg/internal/jsonread"
 	"github.com/onceberg/onceberg/runtime/internal/gotype"
 )
 
 // MarshalResponse returns a union's JSON for a response. At any depth of the named shape, it adds
 // the empty value of each missing required readOnly property, and fails if one has no such value.
+//
+// The JSON doesn't say which variants it was made from, so this assumes those that account for most
+// of its properties, and prefers those that lack nothing.
 func (c *Checker) MarshalResponse(union json.Marshaler, shape string) ([]byte, error) {
 	text, err := union.MarshalJSON()
 	if err != nil {
 		return nil, err
 	}
-	completed, missing := c.shape(shape).withReadOnly(text)
-	if missing != nil {
-		return nil, fmt.Errorf("the required read-only field %s of %T is %w", missing.pointer(), union, gotype.ErrUnset)
-	}
-	return completed, nil
-}
-
-// withReadOnly implements MarshalResponse. It returns text itself if nothing is missing.
-func (s *linkedShape) withReadOnly(text []byte) ([]byte, *shapeError) {
-	s = s.notNull()
-	r := jsonread.New(text)
-	switch first := r.Peek(); {
-	case s == anyShape || first != '{' && first != '[':
-		return text, nil
-	case s.anyOf != nil || s.tag != "":
-		return s.variantOfResponse(text).withReadOnly(text)
-	case first == '{':
-		return s.withReadOnlyProperties(text)
-	}
-	elements := splitArray(text)
-	isChanged := false
-	for i, element := range elements {
-		var missing *shapeError
-		if elements[i], missing = s.items.withReadOnly(element); missing != nil {
-			return nil, missing.within(strconv.Itoa(i))
+	var out []byte
+	copied := 0
+	for _, g := range c.shape(shape).findGaps(text).list() {
+		if g.value == "" {
+			return nil, fmt.Errorf("the required read-only field %s in %T is %w", g.name, union, gotype.ErrUnset)
 		}
-		isChanged = isChanged || !bytes.Equal(elements[i], element)
+		out = append(out, text[copied:g.offset]...)
+		copied = g.offset
+		if !g.isFirst {
+			out = append(out, ',')
+		}
+		out = append(append(append(out, quote(g.name)...), ':'), g.value...)
 	}
-	if !isChanged {
+	if out == nil {
 		return text, nil
 	}
-	return joinJSON('[', elements, ']'), nil
+	return append(out, text[copied:]...), nil
 }
 
-func (s *linkedShape) withReadOnlyProperties(object []byte) ([]byte, *shapeError) {
-	properties := jsonread.SplitObject[[]byte](jsonread.New(object))
-	changes := propertyChanges{}
-	for _, name := range s.missingReadOnly(properties) {
-		if s.readOnly[name] == "" {
-			return nil, new(shapeError).within(name)
-		}
-		changes[name] = []byte(s.readOnly[name])
-	}
-	for name, text := range properties {
-		shape := s.values
-		if i := s.propertyIndex([]byte(name)); i >= 0 {
-			shape = s.properties[i].shape
-		}
-		completed, missing := shape.withReadOnly(text)
-		if missing != nil {
-			return nil, missing.within(name)
-		}
-		if !bytes.Equal(completed, text) {
-			changes[name] = completed
-		}
-	}
-	if len(changes) == 0 {
-		return object, nil
-	}
-	return changes.apply(object), nil
+// gap is a required readOnly property that an object lacks.
+type gap struct {
+	name, value string // as in Shape.ReadOnly
+	offset      int    // of the object's closing brace
+	isFirst     bool   // the object is otherwise empty
 }
 
-// missingReadOnly returns the required readOnly properties that an object lacks, in order.
-func (s *linkedShape) missingReadOnly(properties map[string][]byte) (names []string) {
-	for name, empty := range s.readOnly {
-		if text := properties[name]; text == nil || string(text) == "null" && empty != "null" {
-			names = append(names, name)
-		}
-	}
-	slices.Sort(names)
-	return names
+// gaps is an immutable list, so that the decoder can join lists and backtrack in constant time.
+// The empty list is nil.
+type gaps struct {
+	before, after *gaps
+	own           []gap
 }
 
-// variantOfResponse returns the variant that Visit would choose, or nil if none fits. Of equally
-// good variants, it prefers one that needs no additions.
-func (s *linkedShape) variantOfResponse(text []byte) *linkedShape {
-	variants := s.anyOf
-	if r := jsonread.New(text); s.tag != "" && r.Peek() == '{' && r.Find(s.tag) {
-		if tagged := s.tagged[string(readTag(&r))]; tagged != nil {
-			variants = tagged
+func (g *gaps) join(after *gaps) *gaps {
+	switch {
+	case g == nil:
+		return after
+	case after == nil:
+		return g
+	}
+	return &gaps{before: g, after: after}
+}
+
+// list returns the gaps in the order of the text.
+func (g *gaps) list() (list []gap) {
+	for stack := []*gaps{g}; len(stack) > 0; {
+		g, stack = stack[len(stack)-1], stack[:len(stack)-1]
+		if g != nil {
+			list = append(list, g.own...)
+			stack = append(stack, g.after, g.before)
 		}
 	}
-	if len(variants) == 1 {
-		return variants[0]
-	}
-	ranked := rank(variants, text)
-	if len(ranked) == 0 || ranked[0].level == invalid {
-		return nil
-	}
-	if len(ranked) > 1 && ranked[1].compare(ranked[0]) == 0 {
-		properties := jsonread.SplitObject[[]byte](jsonread.New(text))
-		for _, r := range ranked {
-			if r.compare(ranked[0]) == 0 && variants[r.index].notNull().missingReadOnly(properties) == nil {
-				return variants[r.index]
-			}
+	slices.SortStableFunc(list, func(a, b gap) int { return a.offset - b.offset })
+	return list
+}
+
+// findGaps returns the gaps of a response. It returns none if it can't identify the variants.
+func (s *linkedShape) findGaps(text []byte) *gaps {
+	for _, level := range []strictness{onlyEnums, noLimits} {
+		d := newDecoder(text)
+		d.strictness, d.rankBudget = level, d.rereadBudget
+		d.isResponse, d.isRanking = true, true
+		if d.readValue(s, nil, reflect.Value{}, false) == nil && d.rankBudget >= 0 {
+			return d.score.gaps
 		}
 	}
-	return variants[ranked[0].index]
+	return nil
+}
+
+// noteGaps adds the gaps of the object that was just read to the score. present has the object's
+// readOnly properties, and size is the number of all its properties.
+func (d *decoder) noteGaps(object *linkedShape, present []string, size int) {
+	var own []gap
+	for _, name := range slices.Sorted(maps.Keys(object.readOnly)) {
+		if !slices.Contains(present, name) {
+			own = append(own, gap{name, object.readOnly[name], d.Offset() - 1, size+len(own) == 0})
+		}
+	}
+	if own != nil {
+		d.score.gaps = d.score.gaps.join(&gaps{own: own})
+	}
 }

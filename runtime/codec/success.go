@@ -26,7 +26,9 @@ type Success struct {
 // called runtime.SetStatus, it uses the first status declared for the result's type.
 func RespondOneOf(w http.ResponseWriter, r *http.Request, op *runtime.Operation, result any, declared []Success) error {
 	ctx := r.Context()
-	result, err := httpmsg.ReadResult(ctx, result)
+	result, err := httpmsg.ReadResult(ctx, result, func() bool {
+		return !slices.ContainsFunc(declared, func(s Success) bool { return isNotJSON(s.MediaType) })
+	})
 	if err != nil {
 		return err
 	}

@@ -99,15 +99,19 @@ func setWithFields[U any](holder *U, union *json.RawMessage, variant reflect.Val
 	}
 	changed := *holder
 	t, v := describeHolder(&changed)
+	previous, _ := propertiesOf(*union) // validated when it was stored
 	for _, field := range t.Fields {
 		decoded := reflect.New(field.Type.Go).Elem()
-		property, isPresent := properties[field.Name]
-		if isPresent {
+		property := properties[field.Name]
+		isDeclared := gotype.Of(variant.Type()).FieldIndex([]byte(field.Name)) >= 0
+		// A variant from AsX carries copies of the union's fields among its unknown properties.
+		if !isDeclared && field.Name != tag && (property == nil || bytes.Equal(property, previous[field.Name])) {
+			continue
+		}
+		if property != nil {
 			if err := decode(property, nil, decoded); err != nil {
 				return err.within(field.Name)
 			}
-		} else if gotype.Of(variant.Type()).FieldIndex([]byte(field.Name)) < 0 {
-			continue
 		}
 		own := v.Field(field.Index)
 		if len(*union) > 0 || field.Name == tag || own.IsZero() || setsProperty(variant, field.Name, property) {
@@ -115,7 +119,6 @@ func setWithFields[U any](holder *U, union *json.RawMessage, variant reflect.Val
 		}
 	}
 	if t.Additional != nil {
-		previous, _ := propertiesOf(*union) // validated when it was stored
 		kept := reflect.MakeMap(t.Additional.Type.Go)
 		for name, entry := range v.Field(t.Additional.Index).Seq2() {
 			if previous[name.String()] == nil && properties[name.String()] == nil {
@@ -129,12 +132,12 @@ func setWithFields[U any](holder *U, union *json.RawMessage, variant reflect.Val
 	return nil
 }
 
-// setsProperty reports whether a variant sets a property, whose JSON is text, as opposed to
-// omitting it or encoding an unset field's empty value.
+// setsProperty reports whether a variant declares and sets a property, whose JSON is text, as
+// opposed to omitting it or encoding an unset field's empty value.
 func setsProperty(variant reflect.Value, name string, text []byte) bool {
 	t := gotype.Of(variant.Type())
-	if i := t.FieldIndex([]byte(name)); i >= 0 && t.Kind == gotype.Struct {
-		return t.Fields[i].Const != "" || !variant.Field(t.Fields[i].Index).IsZero()
+	if i := t.FieldIndex([]byte(name)); t.Kind == gotype.Struct {
+		return i >= 0 && (t.Fields[i].Const != "" || !variant.Field(t.Fields[i].Index).IsZero())
 	}
 	// A nested union has only the JSON of its own variant.
 	return !slices.Contains([]string{"", "null", `""`, "0", "false", "[]", "{}"}, string(text))

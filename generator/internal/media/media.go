@@ -2,6 +2,7 @@
 package media
 
 import (
+	"mime"
 	"slices"
 	"strings"
 )
@@ -22,6 +23,12 @@ func Base(mediaType string) string {
 // IsJSON reports whether a media type is JSON, with or without parameters.
 func IsJSON(mediaType string) bool {
 	return Base(mediaType) == JSON || strings.HasSuffix(Base(mediaType), "+json")
+}
+
+// HasKnownCharset reports whether a media type has no charset, or one in which handlers read forms.
+func HasKnownCharset(mediaType string) bool {
+	_, parameters, _ := mime.ParseMediaType(mediaType)
+	return slices.Contains([]string{"", "utf-8", "utf8", "us-ascii", "iso-8859-1", "latin1", "windows-1252"}, strings.ToLower(parameters["charset"]))
 }
 
 // IsUnofficialJSON reports whether mediaType is a legacy name for JSON. The input field for such a

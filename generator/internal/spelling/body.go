@@ -23,8 +23,9 @@ func simplifyBody(d *document.Document, content *document.Node) {
 	for _, declared := range slices.Clone(content.Fields) {
 		base := media.Base(declared.Name)
 		isString, isBinary := describeString(d, declared.Value.Get("schema"), map[*document.Node]bool{})
-		// A form with no fields to decode is passed on as bytes.
-		isRespelledForm := base == media.Form && declared.Name != base && declared.Value.Has("schema") && !isString && !isBinary
+		// A form with no fields to decode, or in a charset that handlers don't read, stays bytes.
+		hasFields := declared.Value.Has("schema") && !isString && !isBinary
+		isRespelledForm := base == media.Form && declared.Name != base && hasFields && media.HasKnownCharset(declared.Name)
 		isRespelledMultipart := base == media.Multipart && !strings.Contains(declared.Name, "multipart/")
 		switch {
 		case media.IsJSON(base) && isString && isBinary: // how Huma declares a raw body

@@ -36,6 +36,7 @@ func Simplify(d *document.Document) {
 
 func simplifySchemas(schemas []schema) {
 	for _, s := range schemas {
+		s.hoistVariants()
 		s.simplifyNullVariants()
 		// A component that extends another has its own Go type, and may be a subtype.
 		if !s.isComponent() || slices.ContainsFunc(s.Get("allOf").Elements(), onlyAddsNull) {
@@ -47,6 +48,7 @@ func simplifySchemas(schemas []schema) {
 	}
 	for _, s := range schemas { // all reference targets are final by now
 		s.simplifyNullableRef()
+		s.hoistReadOnly()
 	}
 }
 
@@ -80,6 +82,40 @@ func (s schema) simplifyAllOf() {
 	// A plain $ref stays in its allOf, because a sibling description would be lost.
 	case !list.Items[0].Has("$ref"), DeclaresNull(list.Items[0]):
 		absorb(s.Node, list.Items[0], "allOf")
+	}
+}
+
+// hoistVariants moves the variants of an allOf member into the schema itself if their discriminator
+// is declared apart from them: in the schema, or in another member.
+func (s schema) hoistVariants() {
+	members := s.Get("allOf").Elements()
+	hasVariants := func(n *document.Node) bool { return s.doc.Resolve(n).Has("oneOf") || s.doc.Resolve(n).Has("anyOf") }
+	hasDiscriminator := func(n *document.Node) bool { return s.doc.Resolve(n).Has("discriminator") }
+	i := slices.IndexFunc(members, hasVariants)
+	if i < 0 || s.Has("$ref") || hasVariants(s.Node) || slices.ContainsFunc(members[i+1:], hasVariants) || hasDiscriminator(members[i]) {
+		return
+	}
+	if !s.Has("discriminator") && !slices.ContainsFunc(members, hasDiscriminator) {
+		return
+	}
+	union := s.doc.Resolve(members[i]).Clone() // a component keeps its own
+	for _, keyword := range []string{"oneOf", "anyOf"} {
+		if union.Has(keyword) {
+			s.Set(keyword, union.Get(keyword))
+			union.Delete(keyword)
+		}
+	}
+	members[i] = union
+}
+
+// hoistReadOnly marks a schema as readOnly if it wraps a $ref to one that is.
+func (s schema) hoistReadOnly() {
+	seen := map[*document.Node]bool{}
+	for n := s.Node; !s.Has("$ref") && !s.Has("readOnly") && wrappedRef(n) != nil && !seen[n]; {
+		seen[n] = true
+		if n = s.doc.Resolve(wrappedRef(n)); n.Get("readOnly").True() {
+			s.Set("readOnly", document.NewBool(true))
+		}
 	}
 }
 

@@ -1,6 +1,7 @@
 package generated
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -23,7 +24,7 @@ func TestRequestsAreValidated(t *testing.T) {
 	}
 	post(t, api, "/payments", asJSON, `{"amount":5}`, "<204>")
 	post(t, api, "/payments", asJSON, `{"amount":-5}`, "<400>", "/amount")
-	for _, name := range []string{"inline", "referenced", "nested", "alone"} {
+	for _, name := range []string{"inline", "referenced", "nested", "outside", "apart", "inherited", "alone"} {
 		post(t, api, "/actions", asJSON, `{"`+name+`":{"kind":"charge","amount":99999}}`, "<204>")
 		post(t, api, "/actions", asJSON, `{"`+name+`":{"kind":"refund","amount":100}}`, "<204>")
 		post(t, api, "/actions", asJSON, `{"`+name+`":{"kind":"refund","amount":99999}}`, "<400>", name+"/amount")
@@ -44,7 +45,7 @@ func TestBodies(t *testing.T) {
 		Submit: func(_ context.Context, in SubmitInput) (json.RawMessage, error) {
 			return json.Marshal(in.Body)
 		},
-		Upload: func(_ context.Context, in UploadInput) (json.RawMessage, error) { return in.Body, nil },
+		Upload: func(_ context.Context, in UploadInput) (*any, error) { return new(any(bytes.NewReader(in.Body))), nil },
 	}
 	const form = "Content-Type: application/x-www-form-urlencoded"
 	post(t, api, "/forms", form, "amount=0", "<400>", "/amount")
@@ -107,16 +108,21 @@ func TestFiles(t *testing.T) {
 
 func TestReadOnlyInUnions(t *testing.T) {
 	for sent, want := range map[string]string{
-		`{"list":[{}]}`:                         `<200> {"list":[{"history":[],"paidAt":null}]}`,
-		`{"list":[{"history":["a"]}]}`:          `<200> {"list":[{"history":["a"],"paidAt":null}]}`,
-		`{"list":[{"children":[{}]}]}`:          `<200> {"list":[{"children":[{"history":[],"paidAt":null}]}]}`,
-		`{"list":[{"text":"a"}]}`:               `<200> {"list":[{"text":"a"}]}`, // a complete Note, or a Stored without its ID
-		`{"list":[{"text":"a","size":1}]}`:      "<500>",
-		`{"inline":{"text":"a","size":1}}`:      "<500>",
-		`{"inline":{"text":"a","id":"1"}}`:      `<200> {"inline":{"text":"a","id":"1"}}`,
-		`{"tagged":{"kind":"Archive"}}`:         `<200> {"tagged":{"kind":"Archive","history":[],"paidAt":null}}`,
-		`{"tagged":{"kind":"from the future"}}`: `<200> {"tagged":{"kind":"from the future"}}`,
-		`{"event":{"text":"a"}}`:                `<200> {"event":{"text":"a","history":[],"paidAt":null}}`,
+		`{"list":[{}]}`:                                             `<200> {"list":[{"history":[],"paidAt":null}]}`,
+		`{"list":[{"history":["a"]}]}`:                              `<200> {"list":[{"history":["a"],"paidAt":null}]}`,
+		`{"list":[{"children":[{}]}]}`:                              `<200> {"list":[{"children":[{"history":[],"paidAt":null}]}]}`,
+		`{"list":[{"text":"a"}]}`:                                   `<200> {"list":[{"text":"a"}]}`, // a complete Note, or a Stored without its ID
+		`{"list":[{"text":"a","size":1}]}`:                          "<500>",
+		`{"inline":{"text":"a","size":1}}`:                          "<500>",
+		`{"inline":{"text":"a","id":"1"}}`:                          `<200> {"inline":{"text":"a","id":"1"}}`,
+		`{"tagged":{"kind":"Archive"}}`:                             `<200> {"tagged":{"kind":"Archive","history":[],"paidAt":null}}`,
+		`{"tagged":{"kind":"from the future"}}`:                     `<200> {"tagged":{"kind":"from the future"}}`,
+		`{"nested":[{"text":"a"}]}`:                                 `<200> {"nested":[{"text":"a"}]}`,
+		`{"nested":[{"text":"a","size":1}]}`:                        "<500>",
+		`{"nested":{"paidAt":"May"}}`:                               `<200> {"nested":{"paidAt":"May"}}`, // complete as a map
+		`{"nested":{"job":1,"result":null}}`:                        `<200> {"nested":{"job":1,"result":null}}`,
+		`{"list":[{"children":[{},{"text":"a"},{"paidAt":null}]}]}`: `<200> {"list":[{"children":[{"history":[],"paidAt":null},{"text":"a"},{"paidAt":null,"history":[]}]}]}`,
+		`{"event":{"text":"a"}}`:                                    `<200> {"event":{"text":"a","history":[],"paidAt":null}}`,
 	} {
 		var result EntitiesResponse
 		if err := json.Unmarshal([]byte(sent), &result); err != nil {
@@ -126,6 +132,23 @@ func TestReadOnlyInUnions(t *testing.T) {
 		if text, err := json.Marshal(result); string(text) != sent {
 			t.Errorf("json.Marshal turns %s into %s (%v)", sent, text, err)
 		}
+	}
+}
+
+func TestFromKeepsChangedFields(t *testing.T) {
+	var event Event
+	if err := json.Unmarshal([]byte(`{"text":"a","history":["old"],"paidAt":"May"}`), &event); err != nil {
+		t.Fatal(err)
+	}
+	note, err := event.AsNote()
+	note.Text, event.History, event.PaidAt = "b", []string{"new"}, nil
+	fresh := Event{History: []string{"new"}}
+	if err := errors.Join(err, event.FromNote(note), fresh.FromNote(note)); err != nil {
+		t.Fatal(err)
+	}
+	const want = `[{"history":["new"],"text":"b"},{"history":["new"],"paidAt":"May","text":"b"}]`
+	if got, err := json.Marshal([]Event{event, fresh}); string(got) != want {
+		t.Errorf("got %s (%v), want %s", got, err, want)
 	}
 }
 

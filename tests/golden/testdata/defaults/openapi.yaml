@@ -31,6 +31,12 @@ paths:
                       discriminator: {propertyName: kind, mapping: {refund: Refund, charge: Charge}}
                 referenced: {allOf: [{properties: {note: {type: string}}}, {$ref: "#/components/schemas/Action"}]}
                 nested: {allOf: [{properties: {note: {type: string}}}, {allOf: [*action, {properties: {by: {type: string}}}]}]}
+                outside: {discriminator: &kind {propertyName: kind, mapping: {refund: Refund, charge: Charge}}, allOf: [{$ref: "#/components/schemas/Plain"}]}
+                apart:
+                  allOf:
+                    - {required: [kind], properties: {kind: {type: string}}, discriminator: *kind}
+                    - &plain {oneOf: [{$ref: "#/components/schemas/Refund"}, {$ref: "#/components/schemas/Charge"}]}
+                inherited: {allOf: [{$ref: "#/components/schemas/Kind"}, *plain]}
                 alone: {allOf: [*action], description: wrapped}
       responses: {"204": {description: done}}
   /search:
@@ -55,7 +61,7 @@ paths:
     post:
       operationId: upload
       requestBody: {required: true, content: {application/json: {schema: {type: string, format: binary}}}}
-      responses: {"200": {description: echoed, content: {application/json: {schema: {}}}}}
+      responses: {"200": {description: echoed, content: {application/json: {}}}}
   /export:
     post:
       operationId: export
@@ -75,6 +81,13 @@ paths:
                   list: {type: array, items: {$ref: "#/components/schemas/Entity"}}
                   tagged: {$ref: "#/components/schemas/Tagged"}
                   event: {$ref: "#/components/schemas/Event"}
+                  nested:
+                    anyOf:
+                      - {type: array, items: {$ref: "#/components/schemas/Stored"}}
+                      - {type: array, items: {$ref: "#/components/schemas/Note"}}
+                      - {$ref: "#/components/schemas/Link"}
+                      - {type: object, additionalProperties: {type: string}}
+                      - {required: [job, result], properties: {job: {type: integer}, result: {readOnly: true}}}
                   inline: {oneOf: [{$ref: "#/components/schemas/Stored"}, {$ref: "#/components/schemas/Note"}]}
 components:
   requestBodies:
@@ -85,6 +98,9 @@ components:
           schema: {required: [amount], properties: {amount: {type: integer, minimum: 1}, name: {type: string}}}
   schemas:
     Action: *action
+    Plain: *plain
+    Kind: {required: [kind], properties: {kind: {type: string}}, discriminator: *kind}
+    ID: {type: string, readOnly: true}
     Refund: {required: [kind], properties: {kind: {type: string}, amount: {type: integer, maximum: 100}}}
     Charge: {required: [kind], properties: {kind: {type: string}, amount: {type: integer}}}
     Any: {description: anything}
@@ -93,7 +109,7 @@ components:
     Pair: {type: array, prefixItems: [{type: string}, {type: integer}]}
     Conflict:
       required: [id, history]
-      properties: {id: {type: string, readOnly: true}, history: {type: array, items: {type: string}, readOnly: true}, about: {$ref: "#/components/schemas/Entity"}}
+      properties: {id: {allOf: [{$ref: "#/components/schemas/ID"}], description: wrapped}, history: {type: array, items: {type: string}, readOnly: true}, about: {$ref: "#/components/schemas/Entity"}}
     Link:
       required: [history, paidAt]
       properties: &unset
