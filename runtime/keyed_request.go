@@ -64,7 +64,13 @@ func (k *keyedRequest) serveKeyed() error {
 	}
 	k.setRequest(authorized)
 	if Principal(k.r.Context()) == "" {
-		k.caller.Credentials() // cache them for the record, because the handler may remove them
+		// Nothing shows that these credentials were verified, and a replay would skip a later check. They
+		// may just have expired, if authentication leaves the rejection to the handler, so this is a 401.
+		// The call also caches them for the record, because the handler may remove them.
+		if len(k.caller.Credentials()) > 0 && state.op.RequiresAuth {
+			return g.overrideRejection(r, state.op, withReason("no-principal", Errorf(http.StatusUnauthorized, "",
+				"The credentials were not accepted; if they are valid, the server must call runtime.WithPrincipal before the guard")))
+		}
 	}
 
 	anyVersion := g.cfg.AnyUUIDVersion || g.cfg.isReadOnly(state.op) || k.traits.AcceptsAnyUUID

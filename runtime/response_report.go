@@ -55,6 +55,14 @@ func notExecutedError(reason, message string) *reasonedError {
 	return e
 }
 
+// misconfiguredError returns the 500 for a request that the guard refuses to run, because it could
+// not handle the retry safely.
+func misconfiguredError(remedy string) *reasonedError {
+	e := Errorf(http.StatusInternalServerError, "", "The server is misconfigured: %s", remedy)
+	e.NotApplied = true
+	return &reasonedError{"wrong-set-up", e}
+}
+
 // stateUnknownError returns the 500 that tells clients to keep their files.
 func stateUnknownError(reason, message string, cause error) *reasonedError {
 	return &reasonedError{reason, &Error{Status: http.StatusInternalServerError, Type: TypeStateUnknown, Message: message, Cause: cause}}

@@ -164,8 +164,8 @@ func TestProtectPanicsIfCallersWouldShareKeys(t *testing.T) {
 	runtime.Protect(http.NewServeMux(), guard, api.Operations...)
 }
 
-// Here no middleware authenticates, as in a server whose functions do it. A replay would not reach them.
-func TestReplayNeedsTheCredentials(t *testing.T) {
+// Without a principal, the guard can't know that the server verified the credentials before it.
+func TestCredentialsNeedAPrincipal(t *testing.T) {
 	t.Parallel()
 	for name, with := range map[string]func(token, want string) step{
 		"bearer": func(token, want string) step {
@@ -185,8 +185,7 @@ func TestReplayNeedsTheCredentials(t *testing.T) {
 			t.Parallel()
 			guard, _ := start(t)
 			play(t, api.Handler(new(shop).functions(), guard),
-				with("a", lost), step{headers: headers{"Authorization": ""}, want: `401 {"reason":`},
-				with("b", `500 {"reason":"This request was already executed with different credentials`), with("a", first),
+				with("a", `401 {"reason":"The credentials were not accepted`), step{headers: headers{"Authorization": ""}, want: first},
 				step{target: "/orders/1", want: `405 {"reason":`})
 		})
 	}
@@ -204,7 +203,7 @@ func TestWriteOnlyIsNotStored(t *testing.T) {
 		"own":       func(g *runtime.Guard) http.Handler { return runtime.Middleware(g, api.Operations)(ownHandler) },
 	} {
 		guard, records := start(t)
-		play(t, handler(guard), step{headers: key(uuidKey), want: "201"})
+		play(t, handler(guard), step{headers: headers{api.KeyHeader: uuidKey, "Authorization": ""}, want: "201"})
 		record, err := records.Load(t.Context(), uuidKey)
 		if err != nil {
 			t.Fatal(err)
@@ -220,11 +219,14 @@ func TestRecordFromBeforeRegeneration(t *testing.T) {
 	t.Parallel()
 	guard, _ := start(t)
 	earlier := &runtime.Operation{ID: "createOrder", Method: http.MethodPost, Path: "/orders", Status: 201, Idempotent: true, KeyHeader: api.KeyHeader}
-	play(t, guard.Handler(earlier, earlier.Path, func(w http.ResponseWriter, r *http.Request) error {
+	known := customers{"a1": "alice"}
+	e := echo.New()
+	e.POST(earlier.Path, echo.WrapHandler(guard.Handler(earlier, earlier.Path, func(w http.ResponseWriter, r *http.Request) error {
 		runtime.WriteResponse(w, r, "application/json", []byte(`{"id":7}`))
 		return nil
-	}), step{headers: key(uuidKey), want: lost})
-	play(t, api.Handler(new(shop).functions(), guard),
+	})), known.authenticate)
+	play(t, e, step{headers: key(uuidKey), want: lost})
+	play(t, newRouter(new(shop), guard, known),
 		step{headers: key(uuidKey), want: `201 {"id":7}`},
 		step{headers: key(uuidKey), body: `{"item":"rice"}`, want: reused},
 		step{headers: headers{api.KeyHeader: uuidKey, "Authorization": ""}, want: "401"})
