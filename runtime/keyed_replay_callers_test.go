@@ -1,0 +1,43 @@
+package runtime_test
+
+import (
+	"context"
+	"net/http"
+	"testing"
+	"testing/synctest"
+
+	"github.com/onceberg/onceberg/runtime"
+)
+
+// The spec of this operation declares no security, so only the requests show who the caller is.
+var placeOrder = &runtime.Operation{
+	ID: "order", Method: http.MethodPost, Path: "/orders", Rule: &runtime.Rule{Effect: "unknown"},
+	Idempotent: true, KeyHeader: keyHeader, CheckKey: func(string) error { return nil },
+}
+
+func orderAs(user string) request {
+	return request{path: placeOrder.Path, key: "order-1", header: http.Header{"Authorization": {"Bearer " + user}}}
+}
+
+func wantStatuses(t *testing.T, configure func(*runtime.Config), handler http.HandlerFunc, users []string, want ...int) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		server := newServer(t, nil, configure)
+		server.http = runtime.Middleware(server.guard, []*runtime.Operation{placeOrder})(handler)
+		for i, user := range users {
+			if got := server.send(orderAs(user)); got.Code != want[i] {
+				t.Errorf("request %d, from %s: got %d %s, want %d", i+1, user, got.Code, got.Body, want[i])
+			}
+		}
+	})
+}
+
+func withAuthorize(cfg *runtime.Config) {
+	cfg.Authorize = func(context.Context, *runtime.Request) error { return nil }
+}
+
+func TestAuthorizeWithoutPrincipalComparesCredentials(t *testing.T) {
+	t.Parallel()
+	created := func(w http.ResponseWriter, r *http.Request) { _ = respondWith(201, "{}")(w, r) }
+	wantStatuses(t, withAuthorize, created, []string{"ann", "bob", "ann"}, 201, 500, 201)
+}
