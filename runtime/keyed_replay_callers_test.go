@@ -41,3 +41,12 @@ func TestAuthorizeWithoutPrincipalComparesCredentials(t *testing.T) {
 	created := func(w http.ResponseWriter, r *http.Request) { _ = respondWith(201, "{}")(w, r) }
 	wantStatuses(t, withAuthorize, created, []string{"ann", "bob", "ann"}, 201, 500, 201)
 }
+
+func TestAuthenticationBehindTheGuardGetsNoReplay(t *testing.T) {
+	t.Parallel()
+	authenticated := func(w http.ResponseWriter, r *http.Request) {
+		_ = respondWith(201, "{}")(w, r.WithContext(runtime.WithPrincipal(r.Context(), "ann")))
+	}
+	wantStatuses(t, withAuthorize, authenticated, []string{"ann", "ann"}, 201, 500)
+	wantStatuses(t, func(*runtime.Config) {}, authenticated, []string{"ann", "ann"}, 201, 500)
+}

@@ -453,9 +453,9 @@ func TestAuthenticationBehindGuardIsReported(t *testing.T) {
 			s.protect(guard)
 
 			for _, key := range []string{"pay-1", "pay-2"} {
-				for _, token := range []string{"ann", "ann", "bob", "invalid"} {
+				for i, token := range []string{"ann", "ann", "bob", "invalid"} {
 					got := v.send(s, "POST /orders/1/pay", "Authorization", token, "Idempotency-Key", key)
-					if isAnns := got.Body.String() == "ann"; isAnns != (token == "ann") {
+					if isAnns := got.Body.String() == "ann"; isAnns != (i == 0) { // Ann's token may be revoked
 						t.Errorf("Authorize set = %t: %s got %d %s", authorize != nil, token, got.Code, got.Body)
 					}
 				}

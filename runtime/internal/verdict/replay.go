@@ -26,6 +26,9 @@ type ReplayFacts struct {
 	// HandlerMayAuthenticate is true for such an operation on a catalog if the retry carries
 	// credentials but no middleware set a principal, so the handler itself may check them.
 	HandlerMayAuthenticate bool
+	// SkipsAuthentication is true if the first attempt was authenticated behind the guard, and nothing
+	// has authenticated the retry.
+	SkipsAuthentication bool
 	// MisreadsRefusal is true if the client would conclude from a 4xx that its applied request
 	// failed. After a commit it would delete live files. For an operation with an unknown effect,
 	// the caller may merely lack permission to load the object.
@@ -100,11 +103,11 @@ const (
 func OnReplay(f ReplayFacts) Verdict {
 	isSuccess := is2xx(f.Status)
 	isForbidden := f.ReadStatus == http.StatusForbidden
-	isUnconfirmed := f.Read == ReadFailed || f.Read == ReadDenied || f.IsInconclusive
+	isUnconfirmed := f.Read == ReadFailed || f.Read == ReadDenied || f.IsInconclusive || f.SkipsAuthentication
 	needsSuccess := f.DeletesAfterAnyError && isSuccess
 	hasDroppedObject := f.IsDelete && f.Status == http.StatusNoContent && f.Caller == FirstCaller
 	isObjectForbidden := f.Read == ReadDenied && isForbidden && f.ReadsObject
-	isTokenUnchecked := f.HandlerMayAuthenticate && f.Read == ReadUnsupported
+	isTokenUnchecked := f.SkipsAuthentication || f.HandlerMayAuthenticate && f.Read == ReadUnsupported
 
 	switch {
 	// This client would delete live files after any error. It sent the original commit, and the
@@ -165,7 +168,7 @@ func OnReplay(f ReplayFacts) Verdict {
 	case isTokenUnchecked && f.HasData && f.Caller == FirstCaller:
 		return Verdict{
 			Action: StateUnknown, Reason: "caller-unchecked",
-			Message: "This request was already executed; to replay its response, the server must call WithPrincipal or implement listNamespaces",
+			Message: "This request was already executed; to replay its response, the server must call WithPrincipal before the guard, or a catalog must implement listNamespaces",
 		}
 
 	// The caller sent the first request, and the server hasn't rejected it since.
