@@ -50,3 +50,14 @@ func TestAuthenticationBehindTheGuardGetsNoReplay(t *testing.T) {
 	wantStatuses(t, withAuthorize, authenticated, []string{"ann", "ann"}, 201, 500)
 	wantStatuses(t, func(*runtime.Config) {}, authenticated, []string{"ann", "ann"}, 201, 500)
 }
+
+func TestReconcileAnswersOnlyTheFirstCaller(t *testing.T) {
+	t.Parallel()
+	reconciling := func(cfg *runtime.Config) {
+		cfg.Reconcile = func(context.Context, *runtime.Request) (runtime.ReconcileResult, any, error) {
+			return runtime.ReconcileApplied, map[string]string{"owner": "ann"}, nil
+		}
+	}
+	lost := func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) }
+	wantStatuses(t, reconciling, lost, []string{"ann", "bob", "ann", "bob", "ann"}, 502, 500, 200, 500, 200)
+}

@@ -89,6 +89,9 @@ func (k *keyedRequest) serveKeyed() error {
 	k.key = g.keys.New(claim, requestLog{g.cfg.Logger, state})
 	k.key.Claim.Retry = k.keyAge() > retryAge
 	k.history.Key = key
+	if state.op.needsPrincipal() && Principal(k.r.Context()) == "" {
+		k.history.NoteCaller(k.caller.Credentials())
+	}
 
 	// DuckDB's commits get their key from the proxy, and may be resent without it.
 	if k.traits.IsCheckedCommit && recovery.ClientOf(k.r.Header).DeletesAfterAnyError {

@@ -38,6 +38,7 @@ type History struct {
 const (
 	preImageFormat = "start=%d before=%q file=%q"
 	unverifiedMark = "unobserved "
+	callerMark     = "caller="
 )
 
 // Audit returns the store.Claim.Audit value for this attempt's reservation.
@@ -58,6 +59,19 @@ func (h *History) Adopt(lost *store.Record, lease time.Duration) {
 	h.audit = lost.Audit
 	leaseEndedEarly := !lost.LeaseExpiresAt.IsZero() && lost.LeaseExpiresAt.Sub(lost.CreatedAt) < lease
 	h.wasUnverified = !leaseEndedEarly || strings.HasPrefix(lost.Audit, unverifiedMark)
+}
+
+// NoteCaller records the credentials of an attempt that has no principal, for IsOtherCaller.
+func (h *History) NoteCaller(credentials []string) {
+	if len(credentials) > 0 {
+		h.audit = callerMark + h.digest(credentials...)
+	}
+}
+
+// IsOtherCaller reports whether the lost attempt is known to have had different credentials.
+func (h *History) IsOtherCaller(credentials []string) bool {
+	_, digest, isKnown := strings.Cut(h.audit, callerMark)
+	return isKnown && digest != h.digest(credentials...)
 }
 
 // DiscardPreImage handles an unrequested takeover by a store that ignores Claim.NoTakeover. Such a
