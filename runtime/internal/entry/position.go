@@ -1,6 +1,9 @@
 package entry
 
-import "net/http"
+import (
+	"maps"
+	"net/http"
+)
 
 // Position describes where the guard sits in the server for one request.
 type Position struct {
@@ -52,10 +55,22 @@ func HTTPServerOf(r *http.Request) *http.Server {
 	return server
 }
 
-// Entered returns the request as it entered the server, or r itself if there is no entry point.
+// Entered returns the request as it entered the server, or r itself if there is no entry point. For
+// other APIs, it returns r plus the headers that middleware removed, such as a token or a tenant.
 func (p Position) Entered(r *http.Request) *http.Request {
 	if p.Entry != nil {
 		return p.Entry.Request
+	}
+	if p.StatusEntry == nil {
+		return r
+	}
+	for name := range p.StatusEntry.Request.Header {
+		if r.Header[name] == nil {
+			restored := r.WithContext(r.Context())
+			restored.Header = maps.Clone(p.StatusEntry.Request.Header)
+			maps.Copy(restored.Header, r.Header)
+			return restored
+		}
 	}
 	return r
 }
