@@ -15,9 +15,6 @@ import (
 // doesn't always count, because a wrapped server may redirect before reaching the handler, for
 // example to strip a trailing slash.
 func (x *exchange) isSuccessStatus(status int) bool {
-	if other := x.state.response.responder; other != nil && status == other.op.Status {
-		return true
-	}
 	if !httpmsg.IsRedirect(status) || x.traits.HasPlainSuccess {
 		return httpmsg.IsSuccess(status)
 	}

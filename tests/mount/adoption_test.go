@@ -198,6 +198,14 @@ func TestMiddlewareFromAnotherPackage(t *testing.T) {
 						return v.send(s, request, headers...)
 					}
 
+					if older[0].KeyHeader == payOrder.KeyHeader { // Middleware would replay without this package's checks
+						for range 2 {
+							if got := send("POST /orders/1/pay", "pay-1"); !strings.Contains(got.Body.String(), "misconfigured") || runs != 0 {
+								t.Errorf("got %d %s after %d runs, want a refusal", got.Code, got.Body, runs)
+							}
+						}
+						return
+					}
 					for want, err := range map[int]error{403: errSuspended, 503: context.DeadlineExceeded} {
 						refusal = err
 						for _, r := range [][2]string{{"POST /orders/1/pay", "pay-1"}, {"POST /orders/1/pay", ""}, {"GET /customers/1/addresses", ""}} {
@@ -222,33 +230,6 @@ func TestMiddlewareFromAnotherPackage(t *testing.T) {
 	})
 }
 
-// Middleware holds the key for both versions, but the second one's spec describes its response.
-func TestResponseOfAnotherVersion(t *testing.T) {
-	forEach(t, mounts, func(t *testing.T, v version) {
-		for _, status := range []int{http.StatusOK, http.StatusTemporaryRedirect} {
-			newer := new(*payOrder)
-			newer.Status = status
-			newer.Headers = []string{"X-Receipt"}
-			newer.Secrets = []runtime.Secret{{Pointer: "/pin"}}
-			guard := newSQLGuard(t, runtime.Config{Mode: runtime.ModeTransactional})
-			guarded := runtime.Middleware(guard, []*runtime.Operation{payOrder})
-			s := newShop(v, func(next http.Handler) http.Handler { return signIn(guarded(next)) })
-			table := codec.NewRouteTable([]*runtime.Operation{newer})
-			table.Add(newer, guard, func(w http.ResponseWriter, r *http.Request) error {
-				runtime.SetHeader(r.Context(), "X-Receipt", "7")
-				return codec.Respond(w, r, newer, map[string]int{"id": 1, "pin": 1234}, "application/json")
-			})
-			s.mount(table.Routes())
-			for _, want := range []string{`{"id":1,"pin":1234}`, `{"id":1}`} {
-				got := v.send(s, "POST /orders/1/pay", "Authorization", "ann", "Idempotency-Key", "pay-1")
-				if got.Code != status || strings.TrimSpace(got.Body.String()) != want || got.Header().Get("X-Receipt") != "7" {
-					t.Errorf("got %d %v %s, want %d %s with X-Receipt", got.Code, got.Header(), got.Body, status, want)
-				}
-			}
-		}
-	})
-}
-
 // Config can list only one package's operation, so the setting also applies to its copy.
 func TestReadOnlyReachesAnotherPackage(t *testing.T) {
 	forEach(t, mounts, func(t *testing.T, v version) {
@@ -262,10 +243,8 @@ func TestReadOnlyReachesAnotherPackage(t *testing.T) {
 			}
 			return codec.RespondEmpty(w, r)
 		}}.routes(guard))
-		for _, key := range [][]string{nil, {"Idempotency-Key", "pay-1"}} {
-			if got := v.send(s, "POST /orders/1/pay", append(key, "Authorization", "ann")...); got.Code != 201 {
-				t.Errorf("key %q: got %d %s, want 201", key, got.Code, got.Body)
-			}
+		if got := v.send(s, "POST /orders/1/pay", "Authorization", "ann"); got.Code != 201 {
+			t.Errorf("got %d %s, want 201", got.Code, got.Body)
 		}
 	})
 }
