@@ -143,6 +143,7 @@ type servedOperations struct {
 
 	// These maps are keyed by endpoint.route.
 	inMiddleware map[string]bool
+	inRouter     map[string]bool
 	inHandler    map[string]*Operation
 	handlers     map[string][]*guardedHandler // of generated APIs
 	// implemented holds the endpoints whose generated handlers have a function.
@@ -155,7 +156,7 @@ type servedOperations struct {
 
 func newServedOperations() servedOperations {
 	return servedOperations{
-		generated: map[*Operation]endpoint{}, inHandler: map[string]*Operation{},
+		generated: map[*Operation]endpoint{}, inHandler: map[string]*Operation{}, inRouter: map[string]bool{},
 		inMiddleware: map[string]bool{}, implemented: map[string]bool{}, handlers: map[string][]*guardedHandler{},
 	}
 }
@@ -186,6 +187,13 @@ func (s *servedOperations) hasInner(e endpoint) bool {
 	return op.needsPrincipal() || s.implemented[op.Endpoint()]
 }
 
+// isIn reports whether the application created a Middleware or an adapter's Protect for e.
+func (s *servedOperations) isIn(l entry.Layer, e endpoint) bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return l == entry.InMiddleware && s.inMiddleware[e.route] || l == entry.InRouter && s.inRouter[e.route]
+}
+
 // isLeftToMiddleware reports whether e has no function, and the application created a Middleware
 // for it.
 func (s *servedOperations) isLeftToMiddleware(e endpoint) bool {
@@ -209,6 +217,8 @@ func (s *servedOperations) add(e endpoint, l entry.Layer) {
 		s.inHandler[e.route] = e.op
 	case entry.InMiddleware:
 		s.inMiddleware[e.route] = true
+	case entry.InRouter:
+		s.inRouter[e.route] = true
 	}
 	if slices.Contains(s.operations, e.op) {
 		return

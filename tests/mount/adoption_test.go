@@ -249,8 +249,8 @@ func TestReadOnlyReachesAnotherPackage(t *testing.T) {
 	})
 }
 
-// Mount can't tell whether the application guards a route that it keeps, so only a request that
-// bypasses the guard is reported.
+// A keyed request for a route that Mount keeps is refused if no layer can guard it. If the
+// application has a Middleware, only a request that bypasses it shows the mistake.
 func TestUnguardedOwnRouteIsReported(t *testing.T) {
 	forEach(t, versions, func(t *testing.T, v version) {
 		for _, op := range []*runtime.Operation{payOrder, generated.OperationDropNamespace} {
@@ -293,13 +293,16 @@ func TestUnguardedOwnRouteIsReported(t *testing.T) {
 				if c.hasProtect {
 					server = runtime.Protect(server, guard, op)
 				}
-				if logged := log.String(); strings.Count(logged, "level=") != 1 || !strings.Contains(logged, `level=INFO msg="one of your routes serves`) {
-					t.Errorf("%s, %s: want one info line at startup, got:\n%s", op.ID, name, logged)
-				}
 
 				key := uuid.Must(uuid.NewV7()).String()
 				for attempt := range 2 {
 					got := v.send(server, request, "Authorization", "ann", "Idempotency-Key", key)
+					if c.want != "" && !c.isMiddlewareElsewhere {
+						if got.Code != 500 || runs != 0 {
+							t.Errorf("%s, %s: got %d after %d runs, want a refusal", op.ID, name, got.Code, runs)
+						}
+						continue
+					}
 					levels := regexp.MustCompile(`WARN|ERROR`).FindAllString(log.String(), -1)
 					if got.Code != op.Status || strings.Join(levels, " ") != c.want {
 						t.Errorf("%s, %s, attempt %d: got %d, want %d and %q in the log:\n%s", op.ID, name, attempt, got.Code, op.Status, c.want, log)

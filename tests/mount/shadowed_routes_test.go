@@ -98,7 +98,10 @@ func authenticateAndCache(next http.Handler) http.Handler {
 	})
 }
 
-func TestShadowedRouteIsLoggedOnce(t *testing.T) {
+// refused replaces the number of expected errors if the request must not run at all.
+const refused = -1
+
+func TestShadowedRouteIsRefusedOrLogged(t *testing.T) {
 	t.Parallel()
 	const route = "/v1/:prefix/accounts/:id/payments"
 	type guard = *runtime.Guard
@@ -108,14 +111,14 @@ func TestShadowedRouteIsLoggedOnce(t *testing.T) {
 		base string
 		want int
 	}{
-		"replaced":               {func(a wallet, _, _ guard) { a.post(route, nil) }, "", 1},
-		"other parameter name":   {func(a wallet, _, _ guard) { a.post("/v1/:bank/accounts/:name/payments", nil) }, "", 1},
-		"no leading slash":       {func(a wallet, _, _ guard) { a.post(route[1:], nil) }, "", 1},
-		"hard-coded prefix":      {func(a wallet, _, _ guard) { a.post("/v1/p/accounts/:id/payments", nil) }, "", 1},
-		"replaced, two mounts":   {func(a wallet, g, _ guard) { a.mount("/v2", payRoutes(g)); a.post(route, nil) }, "", 1},
-		"replaced, two guards":   {func(a wallet, _, g guard) { a.mount("/v2", payRoutes(g)); a.post(route, nil) }, "", 1},
-		"replaced, with Protect": {func(a wallet, g, _ guard) { a.protect(g); a.post(route, nil) }, "", 1},
-		"group without a slash":  {func(a wallet, g, _ guard) { a.mount("v2", payRoutes(g)); a.post("/v2"+route, nil) }, "/v2", 1},
+		"replaced":               {func(a wallet, _, _ guard) { a.post(route, nil) }, "", refused},
+		"other parameter name":   {func(a wallet, _, _ guard) { a.post("/v1/:bank/accounts/:name/payments", nil) }, "", refused},
+		"no leading slash":       {func(a wallet, _, _ guard) { a.post(route[1:], nil) }, "", refused},
+		"hard-coded prefix":      {func(a wallet, _, _ guard) { a.post("/v1/p/accounts/:id/payments", nil) }, "", refused},
+		"replaced, two mounts":   {func(a wallet, g, _ guard) { a.mount("/v2", payRoutes(g)); a.post(route, nil) }, "", refused},
+		"replaced, two guards":   {func(a wallet, _, g guard) { a.mount("/v2", payRoutes(g)); a.post(route, nil) }, "", refused},
+		"replaced, with Protect": {func(a wallet, g, _ guard) { a.protect(g); a.post(route, nil) }, "", refused},
+		"group without a slash":  {func(a wallet, g, _ guard) { a.mount("v2", payRoutes(g)); a.post("/v2"+route, nil) }, "/v2", refused},
 		"Middleware on another route": {func(a wallet, g, _ guard) {
 			g.DeclareEndpoints([]string{pay.Endpoint()})
 			a.post("/admin"+route, g)
@@ -139,6 +142,12 @@ func TestShadowedRouteIsLoggedOnce(t *testing.T) {
 				c.then(a, g, other)
 				for i, middleware := range []string{"none", "none", "cache", "new context"} {
 					got := version{base: c.base}.send(a, "POST /v1/p/accounts/7/payments", "Idempotency-Key", middleware, "Middleware", middleware)
+					if c.want == refused {
+						if got.Code != 500 || !strings.Contains(got.Body.String(), "misconfigured") {
+							t.Fatalf("request %d: got %d %s, want a refusal", i, got.Code, got.Body)
+						}
+						continue
+					}
 					logs := log.String() + otherLog.String()
 					hasWantedErrors := strings.Count(logs, "level=ERROR") == c.want && strings.Count(logs, "without passing through the guard") == c.want
 					if got.Code != pay.Status || !hasWantedErrors {
@@ -164,7 +173,9 @@ func TestShadowedRouteIsLoggedAfterAnySuccess(t *testing.T) {
 				g, log := newGuard(t)
 				table := codec.NewRouteTable([]*runtime.Operation{&redirecting})
 				table.Add(&redirecting, g, func(http.ResponseWriter, *http.Request) error { return nil })
+				g.DeclareEndpoints([]string{pay.Endpoint()})
 				a.mount("", table.Routes())
+				a.post("/admin/v1/:prefix/accounts/:id/payments", g)
 				if isProtected {
 					a.protect(g)
 				}
