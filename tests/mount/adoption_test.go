@@ -297,8 +297,8 @@ func TestUnguardedOwnRouteIsReported(t *testing.T) {
 				key := uuid.Must(uuid.NewV7()).String()
 				for attempt := range 2 {
 					got := v.send(server, request, "Authorization", "ann", "Idempotency-Key", key)
-					if c.want != "" && !c.isMiddlewareElsewhere {
-						if got.Code != 500 || runs != 0 {
+					if c.want != "" && (!c.isMiddlewareElsewhere || attempt > 0) {
+						if got.Code != 500 || (runs == 1) != c.isMiddlewareElsewhere {
 							t.Errorf("%s, %s: got %d after %d runs, want a refusal", op.ID, name, got.Code, runs)
 						}
 						continue
@@ -308,7 +308,7 @@ func TestUnguardedOwnRouteIsReported(t *testing.T) {
 						t.Errorf("%s, %s, attempt %d: got %d, want %d and %q in the log:\n%s", op.ID, name, attempt, got.Code, op.Status, c.want, log)
 					}
 				}
-				if (runs == 1) != (c.want == "") {
+				if runs > 1 {
 					t.Errorf("%s, %s: the route ran %d times, and the log has %q", op.ID, name, runs, c.want)
 				}
 			}

@@ -141,7 +141,7 @@ func TestShadowedRouteIsRefusedOrLogged(t *testing.T) {
 				a.mount("", payRoutes(g))
 				c.then(a, g, other)
 				for i, middleware := range []string{"none", "none", "cache", "new context"} {
-					got := version{base: c.base}.send(a, "POST /v1/p/accounts/7/payments", "Idempotency-Key", middleware, "Middleware", middleware)
+					got := version{base: c.base}.send(a, "POST /v1/p/accounts/7/payments", "Idempotency-Key", strconv.Itoa(i), "Middleware", middleware)
 					if c.want == refused {
 						if got.Code != 500 || !strings.Contains(got.Body.String(), "misconfigured") {
 							t.Fatalf("request %d: got %d %s, want a refusal", i, got.Code, got.Body)

@@ -33,6 +33,8 @@ type Callers struct {
 	accepted, rejected callerSet
 	// throttled holds the callers whose own request got a 429 after a subrequest.
 	throttled callerSet
+	// unguarded holds the keyed requests that succeeded without reaching the guard.
+	unguarded callerSet
 	// lastRejection is when the server last rejected a request that the guard had let through.
 	// lastConsumedToken is when a subrequest last consumed a single-use token.
 	lastRejection, lastConsumedToken atomic.Pointer[time.Time]
@@ -56,6 +58,16 @@ func NewCallers() *Callers {
 // HasPublicReads reports whether the server has served a subrequest for a caller that it doesn't
 // accept.
 func (c *Callers) HasPublicReads() bool { return c.hasPublicReads.Load() }
+
+// NoteUnguarded records that a keyed request succeeded without reaching the guard.
+func (c *Callers) NoteUnguarded(request string) {
+	c.unguarded.add(callerID(maphash.String(callerSeed, request)))
+}
+
+// WasUnguarded reports whether NoteUnguarded was recently called for request.
+func (c *Callers) WasUnguarded(request string) bool {
+	return c.unguarded.has(callerID(maphash.String(callerSeed, request)))
+}
 
 // callerID is a hash of a request's credentials, or zero if it has none.
 type callerID uint64
