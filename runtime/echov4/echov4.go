@@ -20,8 +20,8 @@ import (
 
 // Register is like Mount, but serves the API at the root of e, behind e's middleware. Group
 // middleware doesn't run for these routes, so use Mount if you authenticate on a group. Register
-// logs a warning if an API function replaces one of your routes.
-func Register(e *echo.Echo, routes []codec.Route) { mountOn(e, e, routes, nil).LogConflicts() }
+// panics if an API function would replace one of your routes, whose middleware it would drop.
+func Register(e *echo.Echo, routes []codec.Route) { mountOn(e, e, routes, nil).RefuseConflicts() }
 
 // HandleError writes a router or middleware error in Iceberg's format.
 func HandleError(err error, c echo.Context) {

@@ -144,22 +144,31 @@ func TestOwnRouteWithLongestPathIsKept(t *testing.T) {
 	})
 }
 
-// Echo has one route for both operations, and only the second has a function. That function is
-// reached if it has the longest path, and the application's own route otherwise.
+// Echo has one route for both operations, and only the second has a function.
 func TestOwnRouteAndJoinedFunction(t *testing.T) {
 	forEach(t, versions[:2], func(t *testing.T, v version) {
-		for path, want := range map[string]int{"/plans": 203, "/recurring-subscriptions": 200} {
+		for _, path := range []string{"/plans", "/recurring-subscriptions"} {
 			archive := &runtime.Operation{ID: "archive", Method: "POST", Path: path + "/{id}:archive", Status: 200}
 			cancel := &runtime.Operation{ID: "cancel", Method: "POST", Path: path + "/{id}:cancel", Status: 200}
 			guard, _ := newGuard(t)
 			s := newShop(v, signIn)
 			s.own("POST", path+"/:id", sends(new(203)))
-			s.mount(functions{cancel: sends(new(200))}.routes(guard, archive, cancel))
-			if got := v.send(s, "POST "+path+"/1:cancel"); got.Code != want {
-				t.Errorf("%s: got %d %s, want %d", path, got.Code, got.Body, want)
+			if panicOf(func() { s.mount(functions{cancel: sends(new(200))}.routes(guard, archive, cancel)) }) == "" {
+				t.Errorf("%s: want a panic, because only one of the two handlers can run", path)
 			}
 		}
 	})
+}
+
+// panicOf returns the text of f's panic, or "" if it returns.
+func panicOf(f func()) (text string) {
+	defer func() {
+		if value := recover(); value != nil {
+			text = fmt.Sprint(value)
+		}
+	}()
+	f()
+	return ""
 }
 
 // The application guards its own routes with one generated package, and mounts another's handlers.

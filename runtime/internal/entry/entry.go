@@ -96,8 +96,6 @@ type Guarded interface {
 	// LacksFunction reports whether the generated API is known to have no function for the
 	// operation.
 	LacksFunction() bool
-	// Logger returns the guard's logger.
-	Logger() *slog.Logger
 }
 
 // SecondPass sends requests through a router again, which lets the router's first middleware wrap

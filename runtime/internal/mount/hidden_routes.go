@@ -57,15 +57,6 @@ func templatesOf(routes []codec.Route) (templates []pathtemplate.Route) {
 	return templates
 }
 
-// servesFunction reports whether any of the routes that make up joined has a function. It is true for
-// an alias of such a route.
-func servesFunction(joined codec.Route, routes []codec.Route, lacksFunction map[*runtime.Operation]bool) bool {
-	key := joinedKey(joined)
-	return slices.ContainsFunc(routes, func(route codec.Route) bool {
-		return !lacksFunction[route.Operation] && (route.Operation == joined.Operation || joinedKey(route) == key)
-	})
-}
-
 // joinedKey identifies the route that serves route's operation after codec.JoinRoutes.
 func joinedKey(route codec.Route) Route {
 	joined := codec.JoinRoutes([]codec.Route{route})[0]
