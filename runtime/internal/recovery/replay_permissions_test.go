@@ -53,12 +53,12 @@ func TestReplayBehindMiddlewareThatRejectsLoads(t *testing.T) {
 		status           int
 		want             verdict.Action
 	}{
-		"Bob may not read":      {operation: "createTable", token: "bob", status: 403, want: verdict.Refuse},
-		"Bob is throttled":      {operation: "createTable", token: "bob", status: 429, want: verdict.TryLater},
-		"the check fails":       {operation: "createTable", token: "bob", status: 500, want: verdict.TryLater},
-		"tokens are single-use": {operation: "createTable", token: "alice-2", status: 401, want: verdict.Replay},
-		"a commit is exempt":    {operation: "updateTable", token: "alice-2", status: 429, want: verdict.Replay},
-		"a drop is exempt":      {operation: "unregisterTable", token: "alice-2", status: 429, want: verdict.Replay},
+		"Bob may not read":       {operation: "createTable", token: "bob", status: 403, want: verdict.Refuse},
+		"Bob is throttled":       {operation: "createTable", token: "bob", status: 429, want: verdict.TryLater},
+		"the check fails":        {operation: "createTable", token: "bob", status: 500, want: verdict.TryLater},
+		"Bob is denied with 401": {operation: "createTable", token: "bob", status: 401, want: verdict.Refuse},
+		"a commit is exempt":     {operation: "updateTable", token: "alice-2", status: 429, want: verdict.Replay},
+		"a drop is exempt":       {operation: "unregisterTable", token: "alice-2", status: 429, want: verdict.Replay},
 	} {
 		for position, install := range positions {
 			withCatalog(t, name+" "+position, func(t *testing.T, c *catalog) {
