@@ -61,3 +61,17 @@ func TestReconcileAnswersOnlyTheFirstCaller(t *testing.T) {
 	lost := func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) }
 	wantStatuses(t, reconciling, lost, []string{"ann", "bob", "ann", "bob", "ann"}, 502, 500, 200, 500, 200)
 }
+
+func TestRedirectIsStoredUnlessItLeadsToAnOperation(t *testing.T) {
+	t.Parallel()
+	for location, want := range map[string]int{"/orders/7": 1, "https://pay.test/7": 1, "/orders/": 2, "https://shop.test/orders": 2} {
+		for _, status := range []int{301, 307, 308} {
+			runs := 0
+			redirect := func(w http.ResponseWriter, r *http.Request) { runs++; http.Redirect(w, r, location, status) }
+			wantStatuses(t, func(*runtime.Config) {}, redirect, []string{"ann", "ann"}, status, status)
+			if runs != want {
+				t.Errorf("%d to %s: got %d runs, want %d", status, location, runs, want)
+			}
+		}
+	}
+}

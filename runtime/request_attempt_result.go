@@ -11,10 +11,11 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
-// isSuccessStatus reports whether status means that the handler applied the request. A redirect
+// isSuccess reports whether a's status means that the handler applied the request. A redirect
 // doesn't always count, because a wrapped server may redirect before reaching the handler, for
 // example to strip a trailing slash.
-func (x *exchange) isSuccessStatus(status int) bool {
+func (x *exchange) isSuccess(a *attempt) bool {
+	status := a.status
 	if !httpmsg.IsRedirect(status) || x.traits.HasPlainSuccess {
 		return httpmsg.IsSuccess(status)
 	}
@@ -22,7 +23,21 @@ func (x *exchange) isSuccessStatus(status int) bool {
 	if !s.position.WrapsServer() || !s.op.Idempotent {
 		return true
 	}
-	return isOneOf(status, s.op.Status, s.response.status, http.StatusFound, http.StatusSeeOther)
+	if isOneOf(status, s.op.Status, s.response.status, http.StatusFound, http.StatusSeeOther) {
+		return true
+	}
+	return s.op.needsPrincipal() && !x.asksToResend(a.header.Get("Location"))
+}
+
+// asksToResend reports whether a redirect leads to one of the server's operations with the request's
+// method. The client then sends its key there, so the redirect must not use it up.
+func (x *exchange) asksToResend(location string) bool {
+	target, err := x.r.URL.Parse(location)
+	if err != nil {
+		return false
+	}
+	route, _ := x.g.served.routes().find(x.r.Method, target.EscapedPath())
+	return route != nil
 }
 
 // misleadingResponse returns the error to send in place of a response that would mislead the
