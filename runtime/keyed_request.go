@@ -86,6 +86,9 @@ func (k *keyedRequest) serveKeyed() error {
 		return g.overrideRejection(r, state.op, withReason("unreadable-request", err))
 	}
 	claim := store.Claim{Key: key, Binding: k.binding, Lease: g.cfg.Lease, Retain: g.cfg.Lifetime + g.cfg.Grace, NoTakeover: true}
+	if state.op.needsPrincipal() {
+		claim.Retain = g.otherLifetime + g.cfg.Grace
+	}
 	k.key = g.keys.New(claim, requestLog{g.cfg.Logger, state})
 	k.key.Claim.Retry = k.keyAge() > retryAge
 	k.history.Key = key
