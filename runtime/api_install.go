@@ -85,8 +85,7 @@ func Protect(server http.Handler, g *Guard, operations ...*Operation) http.Handl
 // Config.Authorize. With a nil guard, every request passes through.
 //
 // The longest matching template wins, so under the base path /base, a request for /x is mistaken
-// for /{a}/{b} or /base/x. If you have such paths, remove the base path first with
-// http.StripPrefix.
+// for /{a}/{b} or /base/x. If you have such paths, set Config.BasePath.
 //
 // The guard sends its own reads (subrequests), such as loadTable, using the caller's headers and
 // context. It uses them to check whether a failed request was applied and whether the caller may

@@ -53,6 +53,31 @@ func (e endpoint) rule() *iceberg.Rule {
 // iceberg.EscapedPath.
 func escapedPath(r *http.Request) string { return iceberg.EscapedPath(r) }
 
+// pathOf returns the request's encoded path without Config.BasePath.
+func (g *Guard) pathOf(r *http.Request) string {
+	path, base := escapedPath(r), strings.TrimSuffix(g.cfg.BasePath, "/")
+	if rest, ok := strings.CutPrefix(path, base); ok && strings.HasPrefix(rest, "/") {
+		return rest
+	}
+	return path
+}
+
+// refuseAmbiguity panics if a base path could make the guard authorize the wrong operation or ignore
+// a key.
+func (g *Guard) refuseAmbiguity(routes routeTable) {
+	for i, a := range routes {
+		if g.cfg.BasePath != "" || a.HasPrefix || !strings.HasPrefix(a.op.Path, "/{") {
+			continue
+		}
+		for _, b := range routes[i+1:] {
+			matters := g.cfg.Authorize != nil || a.op.Idempotent || b.op.Idempotent
+			if matters && a.op.Method == b.op.Method && len(a.Tail) > len(b.Tail) && a.Captures(b.Suffix) {
+				panic("runtime: under a base path, " + b.op.Endpoint() + " looks like " + a.op.Path + `; set Config.BasePath, to "/" if there is none`)
+			}
+		}
+	}
+}
+
 // expectedErrorType returns the error type that Iceberg clients expect from op for status, or an
 // empty string. op may be nil.
 func expectedErrorType(op *Operation, status int) string {
