@@ -50,6 +50,9 @@ func networkCause(err error) error {
 	if isRequest && (errors.Is(request, io.EOF) || errors.Is(request, io.ErrUnexpectedEOF)) {
 		return errors.New("an HTTP server closed the connection without a response")
 	}
+	if isRequest && request.Op != "parse" {
+		return errors.New("an HTTP request got no response")
+	}
 	return nil
 }
 
