@@ -343,3 +343,16 @@ func TestStoredBinding(t *testing.T) {
 		}
 	})
 }
+
+// A server may reject an expired token only in its handler, so the retry has no principal.
+func TestAppliedCommitWithUnknownTokenGetsNo4xx(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := newServer(t, respondWith(200, `{}`))
+		r := request{path: tablePath, key: newKey(), user: "ann"}
+		server.send(r).want(200, `{}`)
+		r.user, r.header = "", http.Header{"Authorization": {"Bearer expired"}}
+		server.send(r).wantError(500, runtime.TypeStateUnknown)
+		server.wantRuns(1)
+	})
+}

@@ -226,6 +226,9 @@ func (k *keyedRequest) mayDifferOnlyByPosition(record *store.Record) bool {
 	if k.state.position.IsBeforeAuthentication() {
 		return true // this node does not know the principal
 	}
+	if Principal(k.r.Context()) == "" && len(k.caller.Credentials()) > 0 {
+		return true // the token may have expired, which the server checks only behind the guard
+	}
 	if !record.Final() {
 		return true // a reservation doesn't reveal where the other guard runs
 	}
