@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/onceberg/onceberg/internal/database/rollback"
 	"github.com/onceberg/onceberg/internal/keytime"
 	"github.com/onceberg/onceberg/internal/wait"
 	"github.com/onceberg/onceberg/runtime/internal/binding"
@@ -33,6 +34,8 @@ type keyedRequest struct {
 	// binding instead.
 	binding store.Binding
 	history recovery.History
+
+	isBehindOtherVersion bool // another package's Middleware is serving the request
 
 	waited bool
 	// sawOtherAttempt is true if the store returned another attempt's reservation, whose lease ends
@@ -63,6 +66,11 @@ func (k *keyedRequest) serveKeyed() error {
 		return g.overrideRejection(r, state.op, withReason("not-authorized", err))
 	}
 	k.setRequest(authorized)
+	// The key needs its own transaction, which would lack the outer one's settings, such as a role for
+	// row-level security, and wait for its locks.
+	if k.isBehindOtherVersion && isInTransaction(r.Context()) && !rollback.IsUnused(r.Context()) {
+		return otherVersionError()
+	}
 	if Principal(k.r.Context()) == "" {
 		// Nothing shows that these credentials were verified, and a replay would skip a later check. They
 		// may just have expired, if authentication leaves the rejection to the handler, so this is a 401.

@@ -86,7 +86,7 @@ func (x *exchange) isGuardedMutation() bool {
 		return false
 	}
 	// Config.ReadOnly can list only one package's copy of an operation.
-	if outer := x.g.wrappingState(x.r); outer != nil && outer.looksLike(x.state.op) && x.g.cfg.isReadOnly(outer.op) {
+	if outer := wrappingState(x.r); outer != nil && outer.mistakes(x.r, x.state.op) && x.g.cfg.isReadOnly(outer.op) {
 		return false
 	}
 	return !x.g.cfg.isReadOnly(x.state.op)
