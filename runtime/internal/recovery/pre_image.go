@@ -23,6 +23,8 @@ type History struct {
 	PredatesGuard bool
 
 	audit string // a formatted preImage, optionally prefixed with unverifiedMark
+	// caller is a digest of the first attempt's credentials if it had no principal; see NoteCaller.
+	caller string
 	// wasUnverified is true unless a subrequest right after the lost attempt showed that it changed
 	// nothing. Other requests may have undone its change since, so an unchanged catalog proves
 	// nothing.
@@ -38,25 +40,30 @@ type History struct {
 const (
 	preImageFormat = "start=%d before=%q file=%q"
 	unverifiedMark = "unobserved "
-	callerMark     = "caller="
+	callerMark     = " caller="
 )
 
 // Audit returns the store.Claim.Audit value for this attempt's reservation.
-func (h *History) Audit() string { return h.audit }
+func (h *History) Audit() string {
+	if h.caller == "" {
+		return h.audit
+	}
+	return h.audit + callerMark + h.caller
+}
 
 // AuditForRetry returns the audit text to leave for a retry if this attempt's outcome is unknown.
 func (h *History) AuditForRetry() string {
 	isFirstUnverified := h.isUnverified && !h.wasUnverified
 	if isFirstUnverified || h.hasWrongPreImage {
-		return unverifiedMark + h.audit
+		return unverifiedMark + h.Audit()
 	}
-	return h.audit
+	return h.Audit()
 }
 
 // Adopt takes over a lost attempt's pre-image. If that attempt held its key for the full lease, its
 // node is assumed to have crashed.
 func (h *History) Adopt(lost *store.Record, lease time.Duration) {
-	h.audit = lost.Audit
+	h.audit, h.caller, _ = strings.Cut(lost.Audit, callerMark)
 	leaseEndedEarly := !lost.LeaseExpiresAt.IsZero() && lost.LeaseExpiresAt.Sub(lost.CreatedAt) < lease
 	h.wasUnverified = !leaseEndedEarly || strings.HasPrefix(lost.Audit, unverifiedMark)
 }
@@ -64,14 +71,13 @@ func (h *History) Adopt(lost *store.Record, lease time.Duration) {
 // NoteCaller records the credentials of an attempt that has no principal, for IsOtherCaller.
 func (h *History) NoteCaller(credentials []string) {
 	if len(credentials) > 0 {
-		h.audit = callerMark + h.digest(credentials...)
+		h.caller = h.digest(credentials...)
 	}
 }
 
 // IsOtherCaller reports whether the lost attempt is known to have had different credentials.
 func (h *History) IsOtherCaller(credentials []string) bool {
-	_, digest, isKnown := strings.Cut(h.audit, callerMark)
-	return isKnown && digest != h.digest(credentials...)
+	return h.caller != "" && h.caller != h.digest(credentials...)
 }
 
 // DiscardPreImage handles an unrequested takeover by a store that ignores Claim.NoTakeover. Such a
