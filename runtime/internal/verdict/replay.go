@@ -43,7 +43,7 @@ type ReplayFacts struct {
 	DeletesAfterAnyError bool
 
 	// IsAuthorized is true if Config.Authorize is set, and either the request has a principal or
-	// the guard cannot send subrequests. The guard then sends one only to complete a record.
+	// the guard cannot send subrequests to a catalog. It then sends one only to complete a record.
 	IsAuthorized bool
 	Caller       Caller
 	// LacksRequiredAuth is true if the spec requires authentication and the retry, unlike the first
@@ -107,7 +107,7 @@ func OnReplay(f ReplayFacts) Verdict {
 	needsSuccess := f.DeletesAfterAnyError && isSuccess
 	hasDroppedObject := f.IsDelete && f.Status == http.StatusNoContent && f.Caller == FirstCaller
 	isObjectForbidden := f.Read == ReadDenied && isForbidden && f.ReadsObject
-	isTokenUnchecked := f.SkipsAuthentication || f.HandlerMayAuthenticate && f.Read == ReadUnsupported
+	isTokenUnchecked := f.SkipsAuthentication || f.HandlerMayAuthenticate && f.Read == ReadUnsupported && f.HasData
 
 	switch {
 	// This client would delete live files after any error. It sent the original commit, and the
@@ -165,10 +165,11 @@ func OnReplay(f ReplayFacts) Verdict {
 
 	// The token may have been revoked, and neither middleware nor a subrequest shows that the
 	// server still accepts it.
-	case isTokenUnchecked && f.HasData && f.Caller == FirstCaller:
+	case isTokenUnchecked && f.Caller == FirstCaller:
 		return Verdict{
 			Action: StateUnknown, Reason: "caller-unchecked",
-			Message: "This request was already executed; to replay its response, the server must call WithPrincipal before the guard, or a catalog must implement listNamespaces",
+			Message: "This request was already executed; to replay its response, the server must call WithPrincipal before the guard, " +
+				"or a catalog must implement listNamespaces",
 		}
 
 	// The caller sent the first request, and the server hasn't rejected it since.
