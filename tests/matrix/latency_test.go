@@ -121,9 +121,6 @@ func (r row) checkWithoutFault(t *testing.T) {
 		if got.counts[handlerRuns] != 1 || got.logins != 1 {
 			t.Errorf("%v: authentication ran %d times and the handler %d times, want once each", s, got.logins, got.counts[handlerRuns])
 		}
-		if !r.setup.authorizes { // the catalog then vends credentials without a principal
-			got.warnings = slices.DeleteFunc(got.warnings, func(w string) bool { return strings.Contains(w, "vended without a principal") })
-		}
 		if len(got.warnings) > 0 {
 			t.Errorf("%v: the guard logged warnings %q, want none", s, got.warnings)
 		}
