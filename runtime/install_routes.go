@@ -1,6 +1,7 @@
 package runtime
 
 import (
+	"fmt"
 	"net/http"
 	"path"
 	"slices"
@@ -54,25 +55,41 @@ func (e endpoint) rule() *iceberg.Rule {
 func escapedPath(r *http.Request) string { return iceberg.EscapedPath(r) }
 
 // pathOf returns the request's encoded path without Config.BasePath.
-func (g *Guard) pathOf(r *http.Request) string {
-	path, base := escapedPath(r), strings.TrimSuffix(g.cfg.BasePath, "/")
-	if rest, ok := strings.CutPrefix(path, base); ok && strings.HasPrefix(rest, "/") {
-		return rest
+func (g *Guard) pathOf(r *http.Request) string { return g.withoutBase(escapedPath(r)) }
+
+// withoutBase removes Config.BasePath from an encoded path, in any spelling that a router may accept.
+// It returns other paths unchanged, because http.StripPrefix may already have removed it.
+func (g *Guard) withoutBase(escaped string) string {
+	if len(g.base) == 0 {
+		return escaped
 	}
-	return path
+	for _, spelling := range []string{escaped, path.Clean(escaped), path.Clean(pathmatch.SlashDecoder.Replace(escaped))} {
+		segments := strings.Split(spelling, "/")[1:]
+		if len(segments) <= len(g.base) {
+			continue
+		}
+		if _, ok := pathmatch.MatchEnd(g.base, segments[:len(g.base)]); ok {
+			return "/" + strings.Join(segments[len(g.base):], "/")
+		}
+	}
+	return escaped
 }
 
 // refuseAmbiguity panics if a base path could make the guard authorize the wrong operation or ignore
 // a key.
 func (g *Guard) refuseAmbiguity(routes routeTable) {
-	for i, a := range routes {
-		if g.cfg.BasePath != "" || a.HasPrefix || !strings.HasPrefix(a.op.Path, "/{") {
+	if g.cfg.BasePath != "" {
+		return
+	}
+	for i, long := range routes {
+		if long.HasPrefix || !strings.Contains(long.Tail[0], "{") { // only a parameter can match the base path
 			continue
 		}
-		for _, b := range routes[i+1:] {
-			matters := g.cfg.Authorize != nil || a.op.Idempotent || b.op.Idempotent
-			if matters && a.op.Method == b.op.Method && len(a.Tail) > len(b.Tail) && a.Captures(b.Suffix) {
-				panic("runtime: under a base path, " + b.op.Endpoint() + " looks like " + a.op.Path + `; set Config.BasePath, to "/" if there is none`)
+		for _, short := range routes[i+1:] {
+			isAtRisk := g.cfg.Authorize != nil && short.op != configOperation || long.op.Idempotent || short.op.Idempotent
+			if isAtRisk && long.op.Method == short.op.Method && len(long.Tail) > len(short.Tail) && long.Captures(short.Suffix) {
+				panic(fmt.Sprintf(`runtime: under a base path, %s looks like %s; set Config.BasePath, to "/" if there is none`,
+					short.op.Endpoint(), long.op.Path))
 			}
 		}
 	}

@@ -26,18 +26,18 @@ func (x *exchange) isSuccess(a *attempt) bool {
 	if isOneOf(status, s.op.Status, s.response.status, http.StatusFound, http.StatusSeeOther) {
 		return true
 	}
-	return s.op.needsPrincipal() && !x.asksToResend(a.header.Get("Location"))
+	return !x.asksToResend(a.header.Get("Location"))
 }
 
-// asksToResend reports whether a redirect leads to one of the server's operations with the request's
-// method. The client then sends its key there, so the redirect must not use it up.
+// asksToResend reports whether a redirect leads to one of the server's keyed operations with the
+// request's method. The client then sends its key there, so the redirect must not use it up.
 func (x *exchange) asksToResend(location string) bool {
 	target, err := x.r.URL.Parse(location)
 	if err != nil {
 		return false
 	}
-	route, _ := x.g.served.routes().find(x.r.Method, target.EscapedPath())
-	return route != nil
+	route, _ := x.g.served.routes().find(x.r.Method, x.g.withoutBase(target.EscapedPath()))
+	return route != nil && route.op.Idempotent
 }
 
 // misleadingResponse returns the error to send in place of a response that would mislead the
