@@ -73,11 +73,15 @@ func (k *keyedRequest) newBinding() (store.Binding, error) {
 	request := k.boundRequest()
 	bound := request.Binding()
 	tenantHeaders := k.g.cfg.TenantHeaders
-	if slices.Contains(k.state.op.Selectors, RequestField{"header", "Host"}) {
+	if k.state.op.declaresHost() {
 		tenantHeaders = append(slices.Clip(tenantHeaders), "Host")
 	}
 	bound.Operation += binding.Tenant(k.entryRequest(), tenantHeaders)
 	return bound, nil
+}
+
+func (op *Operation) declaresHost() bool {
+	return slices.Contains(op.Selectors, RequestField{"header", "Host"})
 }
 
 func (k *keyedRequest) boundRequest() binding.Request {

@@ -93,10 +93,7 @@ func (k *keyedRequest) serveKeyed() error {
 	if k.binding, err = k.newBinding(); err != nil {
 		return g.overrideRejection(r, state.op, withReason("unreadable-request", err))
 	}
-	claim := store.Claim{Key: key, Binding: k.binding, Lease: g.cfg.Lease, Retain: g.cfg.Lifetime + g.cfg.Grace, NoTakeover: true}
-	if state.op.needsPrincipal() {
-		claim.Retain = g.otherLifetime + g.cfg.Grace
-	}
+	claim := store.Claim{Key: key, Binding: k.binding, Lease: g.cfg.Lease, Retain: k.lifetime() + g.cfg.Grace, NoTakeover: true}
 	k.key = g.keys.New(claim, requestLog{g.cfg.Logger, state})
 	k.key.Claim.Retry = k.keyAge() > retryAge
 	k.history.Key = key
@@ -109,6 +106,14 @@ func (k *keyedRequest) serveKeyed() error {
 		defer k.progress.finally(k.startKeyedCommit())
 	}
 	return k.runOrAwaitDuplicate()
+}
+
+// lifetime returns how long the client may retry with its key.
+func (k *keyedRequest) lifetime() time.Duration {
+	if k.state.op.needsPrincipal() {
+		return k.g.otherLifetime
+	}
+	return k.g.cfg.Lifetime
 }
 
 // retryAge is the key age, by its timestamp, beyond which a request is probably a retry, so that
@@ -210,8 +215,10 @@ func (k *keyedRequest) respondFromRecord(record *store.Record) (done bool, err e
 		return true, k.g.overrideRejection(k.r, k.state.op, k.keyReusedError())
 	}
 	if !same || !binding.HasSameTenant(record.Binding.Operation, k.entryRequest()) {
-		// A guard without an entry point binds the key to the headers that middleware has set.
-		if same && binding.HasSameTenant(record.Binding.Operation, k.r) {
+		// This may still be the first caller. A guard without an entry point binds the key to the headers
+		// that middleware has set, and a commit's retry may reach another node under another address.
+		mayBeOtherNode := k.state.op.declaresHost() && !k.state.op.needsPrincipal()
+		if same && (mayBeOtherNode || binding.HasSameTenant(record.Binding.Operation, k.r)) {
 			return true, k.g.overrideRejection(k.r, k.state.op, k.keyReusedError())
 		}
 		return true, k.keyReusedError()
@@ -224,18 +231,17 @@ func (k *keyedRequest) respondFromRecord(record *store.Record) (done bool, err e
 	return true, k.replay(record.Outcome)
 }
 
-// mayDifferOnlyByPosition reports whether a principal mismatch could be spurious. During a rolling
-// migration from Middleware to Protect, only some nodes know the principal, so the same caller can
-// appear with and without one.
+// mayDifferOnlyByPosition reports whether a principal mismatch could be spurious, because the same
+// caller can appear with and without one. Its token may have expired on a server that rejects it
+// only behind the guard, or only some nodes may know the principal during a rolling migration from
+// Middleware to Protect.
 func (k *keyedRequest) mayDifferOnlyByPosition(record *store.Record) bool {
 	if record.Binding.Request != k.key.Claim.Binding.Request || !binding.HasSamePath(record.Binding, k.r, k.state.op.ID) {
 		return false
 	}
-	if k.state.position.IsBeforeAuthentication() {
-		return true // this node does not know the principal
-	}
-	if Principal(k.r.Context()) == "" && len(k.caller.Credentials()) > 0 {
-		return true // the token may have expired, which the server checks only behind the guard
+	hasUnverifiedToken := Principal(k.r.Context()) == "" && len(k.caller.Credentials()) > 0
+	if k.state.position.IsBeforeAuthentication() || hasUnverifiedToken {
+		return true
 	}
 	if !record.Final() {
 		return true // a reservation doesn't reveal where the other guard runs
@@ -259,7 +265,7 @@ func (k *keyedRequest) inProgressError() error {
 
 	// The retry should arrive before the key's lifetime ends. The key's age depends on the client's
 	// clock, so it may be wrong.
-	remaining := k.g.cfg.Lifetime - max(k.keyAge(), 0) - time.Second
+	remaining := k.lifetime() - max(k.keyAge(), 0) - time.Second
 	pause := k.g.cfg.WaitTimeout
 	if client.HasFewRetries {
 		// The retries must outlast a slow handler or a crashed node's lease.
