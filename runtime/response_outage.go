@@ -2,9 +2,9 @@ package runtime
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"net/url"
@@ -45,15 +45,28 @@ func networkCause(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) || (isNetwork && network.Timeout()) {
 		return context.DeadlineExceeded
 	}
-	// An EOF counts only from an HTTP client. Otherwise, the hook may have been decoding the request.
-	request, isRequest := errors.AsType[*url.Error](err)
-	if isRequest && (errors.Is(request, io.EOF) || errors.Is(request, io.ErrUnexpectedEOF)) {
-		return errors.New("an HTTP server closed the connection without a response")
+	if cause, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+		return cause
 	}
-	if isRequest && request.Op != "parse" {
+	if cause, ok := errors.AsType[streamError](err); ok {
+		return cause
+	}
+	// An EOF counts only from an HTTP client. Otherwise, the hook may have been decoding the request.
+	if request, ok := errors.AsType[*url.Error](err); ok && request.Op != "parse" {
 		return errors.New("an HTTP request got no response")
 	}
 	return nil
+}
+
+// streamError is an HTTP/2 reset, which comes without a *url.Error if it interrupts a response's body.
+// errors.As converts net/http's error to any type with the fields of x/net's http2.StreamError.
+type streamError struct {
+	StreamID, Code uint32
+	Cause          error
+}
+
+func (e streamError) Error() string {
+	return fmt.Sprintf("an HTTP/2 stream was reset with code %d", e.Code)
 }
 
 // databaseCause returns the driver's error inside err, which the store has recognized as an outage.

@@ -2,12 +2,14 @@ package runtime_test
 
 import (
 	"context"
+	"crypto/tls"
 	"database/sql/driver"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"os"
 	"strings"
@@ -28,6 +30,25 @@ func (outageStore) IsOutage(_ context.Context, err error) bool {
 	return errors.Is(err, driver.ErrBadConn)
 }
 
+// resetInBody returns net/http's error for an HTTP/2 response that is aborted after its header.
+func resetInBody(t *testing.T) error {
+	t.Helper()
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.(http.Flusher).Flush()
+		panic(http.ErrAbortHandler)
+	}))
+	server.EnableHTTP2 = true
+	server.StartTLS()
+	defer server.Close()
+	response, err := server.Client().Get(server.URL)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
+	_, err = io.ReadAll(response.Body)
+	return err
+}
+
 func TestOutageInAuthorize(t *testing.T) {
 	t.Parallel()
 	const token = "s3cret"
@@ -41,16 +62,19 @@ func TestOutageInAuthorize(t *testing.T) {
 		err   error
 		cause string // in the log; empty if the error is a refusal
 	}{
-		"database":               {fmt.Errorf("check %s: %w", token, driver.ErrBadConn), "bad connection"},
-		"database, joined first": {errors.Join(driver.ErrBadConn, quote), "bad connection"},
-		"database, joined last":  {fmt.Errorf("%w: %w", quote, driver.ErrBadConn), "bad connection"},
-		"refused connection":     {errors.Join(get(refused), quote), "connection refused"},
-		"closed connection":      {get(io.EOF), "closed the connection"},
-		"name lookup":            {fmt.Errorf("%w: %w", quote, &net.DNSError{Err: "server misbehaving", Name: "grants"}), "server misbehaving"},
-		"deadline":               {get(context.DeadlineExceeded), "deadline exceeded"},
-		"other timeout":          {get(os.ErrDeadlineExceeded), "deadline exceeded"},
-		"Echo's 503":             {echo.NewHTTPError(503, token), "status 503"},
-		"Echo's 500":             {echo.NewHTTPError(500, token).SetInternal(get(refused)), "connection refused"},
+		"database":                 {fmt.Errorf("check %s: %w", token, driver.ErrBadConn), "bad connection"},
+		"database, joined first":   {errors.Join(driver.ErrBadConn, quote), "bad connection"},
+		"database, joined last":    {fmt.Errorf("%w: %w", quote, driver.ErrBadConn), "bad connection"},
+		"refused connection":       {errors.Join(get(refused), quote), "connection refused"},
+		"closed connection":        {get(io.EOF), "got no response"},
+		"HTTP/2 reset":             {get(errors.New("stream error: stream ID 1; INTERNAL_ERROR")), "got no response"},
+		"HTTP/2 reset in the body": {fmt.Errorf("%w: %w", quote, resetInBody(t)), "stream was reset"},
+		"expired certificate":      {get(&tls.CertificateVerificationError{Err: errors.New("expired")}), "failed to verify"},
+		"name lookup":              {fmt.Errorf("%w: %w", quote, &net.DNSError{Err: "server misbehaving", Name: "grants"}), "server misbehaving"},
+		"deadline":                 {get(context.DeadlineExceeded), "deadline exceeded"},
+		"other timeout":            {get(os.ErrDeadlineExceeded), "deadline exceeded"},
+		"Echo's 503":               {echo.NewHTTPError(503, token), "status 503"},
+		"Echo's 500":               {echo.NewHTTPError(500, token).SetInternal(get(refused)), "connection refused"},
 
 		"refusal":           {err: quote},
 		"truncated request": {err: fmt.Errorf("decode %s: %w", token, io.ErrUnexpectedEOF)},
