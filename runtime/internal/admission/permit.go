@@ -42,11 +42,14 @@ func (c *Caller) EnterHandler(body io.Reader) *Body {
 // LeaveHandler restores the permit's normal timeout.
 func (c *Caller) LeaveHandler() { c.permit.endAfter(maxPermitTime) }
 
-// AwaitRefusedPermit blocks until a request that the server just rejected may use the store, or
-// until ctx is done.
-func (c *Callers) AwaitRefusedPermit(ctx context.Context) (release func()) {
-	held, _ := takePermit(ctx, c.rejectedLock)
-	return held.releaseAfterPause
+// AwaitRefusedPermit blocks until a request that the server just rejected may use the store. It
+// returns false if the request has to wait and ctx is done.
+func (c *Callers) AwaitRefusedPermit(ctx context.Context) (release func(), ok bool) {
+	if len(c.rejectedLock) == 0 {
+		ctx = context.WithoutCancel(ctx)
+	}
+	held, ok := takePermit(ctx, c.rejectedLock)
+	return held.releaseAfterPause, ok
 }
 
 // permit lets a request use the store before the server has accepted its caller. Other such
