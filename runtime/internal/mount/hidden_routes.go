@@ -1,6 +1,8 @@
 package mount
 
 import (
+	"cmp"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -76,4 +78,44 @@ func joinWithAliases(routes []codec.Route) (declared, aliases []codec.Route) {
 	}
 	joined := codec.JoinRoutes(routes)
 	return joined[:count], joined[count:]
+}
+
+// declaredPath returns the Echo path of the route that alias is another encoding of.
+func declaredPath(alias codec.Route) string {
+	declared := alias
+	declared.Path = alias.Operation.Path
+	if !strings.Contains(alias.Path, "/{prefix}/") {
+		declared.Path = strings.Replace(declared.Path, "/{prefix}/", "/", 1)
+	}
+	return joinedKey(declared).Path
+}
+
+// UseDeclaredPath respells the literal segments of r's path as the spec does, so that a rule on
+// c.Path() covers every encoding. It must be called before Echo routes r.
+func (a *API[C]) UseDeclaredPath(r *http.Request) {
+	if len(a.declared) == 0 {
+		return
+	}
+	declared, isAlias := a.declared[asRouted(a.router.Find(r))]
+	if !isAlias {
+		return
+	}
+	segments := strings.Split(cmp.Or(r.URL.RawPath, r.URL.EscapedPath()), "/")
+	for i, segment := range strings.Split(declared.Path, "/") {
+		if !strings.HasPrefix(segment, ":") && i < len(segments) {
+			segments[i] = strings.ReplaceAll(segment, `\:`, ":")
+		}
+	}
+	r.URL.RawPath = strings.Join(segments, "/")
+}
+
+// onlyForSubrequests wraps an alias's handler. Subrequests may skip e.Pre, but a client's request
+// gets here only if middleware rewrote it after UseDeclaredPath, and may have evaded a rule.
+func (a *API[C]) onlyForSubrequests(handler func(C) error) func(C) error {
+	return func(c C) error {
+		if !runtime.IsGuardRequest(c.Request().Context()) {
+			return a.routeNotFound(c)
+		}
+		return handler(c)
+	}
 }
