@@ -2,11 +2,19 @@ package runtime_test
 
 import (
 	"context"
+	"errors"
+	"io"
 	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
 	"testing"
+	"testing/iotest"
 	"testing/synctest"
+	"time"
 
 	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/store"
 )
 
 // The spec of this operation declares no security, so only the requests show who the caller is.
@@ -22,8 +30,7 @@ func orderAs(user string) request {
 func wantStatuses(t *testing.T, configure func(*runtime.Config), handler http.HandlerFunc, users []string, want ...int) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		server := newServer(t, nil, configure)
-		server.http = runtime.Middleware(server.guard, []*runtime.Operation{placeOrder})(handler)
+		server := guarded(t, configure, func(w http.ResponseWriter, r *http.Request) error { handler(w, r); return nil }, placeOrder)
 		for i, user := range users {
 			if got := server.send(orderAs(user)); got.Code != want[i] {
 				t.Errorf("request %d, from %s: got %d %s, want %d", i+1, user, got.Code, got.Body, want[i])
@@ -49,6 +56,10 @@ func TestAuthenticationBehindTheGuardGetsNoReplay(t *testing.T) {
 	}
 	wantStatuses(t, withAuthorize, authenticated, []string{"ann", "ann"}, 201, 500)
 	wantStatuses(t, func(*runtime.Config) {}, authenticated, []string{"ann", "ann"}, 201, 500)
+	withoutBody := func(w http.ResponseWriter, r *http.Request) {
+		_ = respondWith(204, "")(w, r.WithContext(runtime.WithPrincipal(r.Context(), "ann")))
+	}
+	wantStatuses(t, withAuthorize, withoutBody, []string{"ann", "ann"}, 204, 500)
 }
 
 func TestReconcileAnswersOnlyTheFirstCaller(t *testing.T) {
@@ -73,5 +84,200 @@ func TestRedirectIsStoredUnlessItLeadsToAnOperation(t *testing.T) {
 				t.Errorf("%d to %s: got %d runs, want %d", status, location, runs, want)
 			}
 		}
+	}
+}
+
+// guarded returns a server that runs handler behind Middleware for the given operations.
+func guarded(t *testing.T, configure func(*runtime.Config), handler runtime.Handler, operations ...*runtime.Operation) *testServer {
+	t.Helper()
+	server := newServer(t, handler, configure)
+	server.http = runtime.Middleware(server.guard, operations)(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_ = server.handle(w, r)
+	}))
+	return server
+}
+
+func TestRequiredCredentialsNeedAPrincipal(t *testing.T) {
+	t.Parallel()
+	op := new(*placeOrder)
+	op.RequiresAuth, op.Credentials = true, []runtime.RequestField{{In: "header", Name: "X-Badge"}}
+	for _, header := range []string{"X-Badge", "Authorization", "Cookie"} {
+		synctest.Test(t, func(t *testing.T) {
+			server := guarded(t, withAuthorize, respondWith(201, "{}"), op)
+			r := request{path: op.Path, key: "order-1", header: http.Header{header: {"session=ann"}}}
+			if got := server.send(r); got.Code != 401 || !strings.Contains(got.Body.String(), "WithPrincipal") {
+				t.Errorf("%s: got %d %s, want a 401 that names the remedy", header, got.Code, got.Body)
+			}
+			server.wantRuns(0)
+			server.send(request{path: op.Path, header: r.header}).want(201, "{}")
+			r.ctx = runtime.WithPrincipal(t.Context(), "ann")
+			server.send(r).want(201, "{}")
+			server.send(r).wantReplay(201, "{}")
+		})
+	}
+}
+
+func TestHeadersThatMiddlewareRemovesStillCount(t *testing.T) {
+	t.Parallel()
+	for header, want := range map[string]int{"Authorization": 500, "X-Shop": 422, "X-Project-Id": 422} {
+		synctest.Test(t, func(t *testing.T) {
+			server := guarded(t, func(cfg *runtime.Config) { cfg.TenantHeaders = []string{"X-Shop"} }, respondWith(201, "{}"), placeOrder)
+			next := server.http
+			server.http = runtime.Protect(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				r.Header.Del(header)
+				next.ServeHTTP(w, r)
+			}), server.guard, placeOrder)
+			as := func(value string) *response {
+				return server.send(request{path: placeOrder.Path, key: "order-1", header: http.Header{header: {value}}})
+			}
+			as("ann").want(201, "{}")
+			if got := as("bob"); got.Code != want {
+				t.Errorf("another %s: got %d %s, want %d", header, got.Code, got.Body, want)
+			}
+			as("ann").wantReplay(201, "{}")
+		})
+	}
+}
+
+func TestDeclaredHostIsCompared(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct {
+		op   *runtime.Operation
+		path string
+		want int
+	}{{placeOrder, placeOrder.Path, 422}, {updateTable, tablePath, 500}} { // an applied commit gets no 4xx
+		synctest.Test(t, func(t *testing.T) {
+			op := new(*test.op)
+			op.Selectors = []runtime.RequestField{{In: "header", Name: "Host"}}
+			server := guarded(t, withAuthorize, respondWith(200, "{}"), op)
+			sendTo := func(host, key string) *response {
+				return server.send(request{path: "http://" + host + test.path, key: key, ctx: runtime.WithPrincipal(t.Context(), "ann")})
+			}
+			key := newKey()
+			sendTo("north.test", key).want(200, "{}")
+			sendTo("NORTH.test", key).wantReplay(200, "{}")
+			if got := sendTo("south.test", key); got.Code != test.want {
+				t.Errorf("%s on another host: got %d %s, want %d", op.ID, got.Code, got.Body, test.want)
+			}
+
+			// A record from release 0.22 has the same request hash, but no digest of the host.
+			record := server.record(key)
+			claim := store.Claim{Key: newKey(), Token: store.NewToken(), Binding: record.Binding, Lease: time.Minute, Retain: time.Hour}
+			claim.Binding.Operation, _, _ = strings.Cut(claim.Binding.Operation, " tenant=")
+			_, err := server.store.Reserve(t.Context(), claim)
+			if err = errors.Join(err, server.store.Finalize(t.Context(), claim.Key, claim.Token, *record.Outcome, time.Hour)); err != nil {
+				t.Fatal(err)
+			}
+			sendTo("north.test", claim.Key).wantReplay(200, "{}")
+			sendTo("south.test", claim.Key).wantReplay(200, "{}")
+			server.wantRuns(1)
+		})
+	}
+}
+
+func TestOtherAPIsKeepRecordsForADay(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct {
+		op               *runtime.Operation
+		path             string
+		configured, want time.Duration
+	}{
+		{placeOrder, placeOrder.Path, 0, 24 * time.Hour},
+		{placeOrder, placeOrder.Path, 30 * time.Minute, 30 * time.Minute},
+		{createTable, tablesPath, 0, 30 * time.Minute},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			server := guarded(t, func(cfg *runtime.Config) { cfg.Lifetime = test.configured }, respondWith(200, "{}"), test.op)
+			r := request{path: test.path, key: newKey()}
+			server.send(r)
+			sleep(test.want + 4*time.Minute)
+			server.send(r).wantReplay(200, "{}")
+			sleep(2 * time.Minute)
+			server.send(r).want(200, "{}")
+		})
+	}
+}
+
+// net/http cancels a request's context when its body is cut off.
+func TestCutOffCommitIsUnknownOnlyAfterAnAttempt(t *testing.T) {
+	t.Parallel()
+	for _, isReadByMiddleware := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			server := newServer(t, respondWith(200, "{}"))
+			applied := newKey()
+			server.send(request{path: tablePath, key: applied})
+			next := server.http
+			if isReadByMiddleware {
+				next = runtime.Protect(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(400) }), server.guard, updateTable)
+				server.guard.DeclareEndpoints([]string{updateTable.Endpoint()})
+			}
+			ctx, cancel := context.WithCancel(t.Context())
+			cancel()
+			for key, want := range map[string]int{newKey(): 400, applied: 500} {
+				w, r := httptest.NewRecorder(), request{path: tablePath, key: key, ctx: ctx}.http()
+				r.Body = io.NopCloser(iotest.ErrReader(io.ErrUnexpectedEOF))
+				if next.ServeHTTP(w, r); w.Code != want {
+					t.Errorf("read by middleware = %t: got %d %s, want %d", isReadByMiddleware, w.Code, w.Body, want)
+				}
+				sleep(time.Second)
+			}
+			if got := server.events.count(runtime.EventUnknown); got != 1 {
+				t.Errorf("read by middleware = %t: got %d unknown outcomes, want 1", isReadByMiddleware, got)
+			}
+		})
+	}
+}
+
+// A router that decodes %2F may run another operation, or the same one on another object.
+func TestAuthorizeSeesWhatADecodingRouterRuns(t *testing.T) {
+	t.Parallel()
+	for name, want := range map[string][]string{
+		"a%2Fb":           {"dropNamespace a/b"},
+		"a%2ftables%2Ft":  {"dropTable a", "dropNamespace a/tables/t"},
+		"a%2F..%2Fsecret": {"dropNamespace secret", "dropNamespace a/../secret"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var got []string
+			server := guarded(t, func(cfg *runtime.Config) {
+				cfg.Authorize = func(_ context.Context, r *runtime.Request) error {
+					namespace, _, err := r.PathValue("namespace")
+					got = append(got, r.Operation.ID+" "+namespace)
+					return err
+				}
+			}, respondWith(204, ""), runtime.IcebergOperations()...)
+			server.send(request{method: http.MethodDelete, path: "/v1/arn%2Fbucket/namespaces/" + name})
+			if !slices.Equal(got, want) {
+				t.Errorf("%s: authorized %q, want %q", name, got, want)
+			}
+		})
+	}
+}
+
+func TestLookAlikePathsNeedBasePath(t *testing.T) {
+	t.Parallel()
+	star := &runtime.Operation{ID: "star", Method: http.MethodPost, Path: "/{owner}/{repo}"}
+	for base, requests := range map[string]map[string]string{
+		"":            nil,
+		"/":           {"/orders": "order", "/api/orders": "star"},
+		"/api":        {"/api/orders": "order", "/%61pi/orders": "order", "/x/../api/orders": "order", "/api/api/orders": "star"},
+		"/t/{tenant}": {"/t/7/orders": "order", "/t/7/ann/orders": "star"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			defer func() {
+				if text, _ := recover().(string); strings.Contains(text, "Config.BasePath") != (base == "") {
+					t.Errorf("base %q: panic = %q, want one only without a base path", base, text)
+				}
+			}()
+			var got string
+			server := guarded(t, func(cfg *runtime.Config) {
+				cfg.BasePath = base
+				cfg.Authorize = func(_ context.Context, r *runtime.Request) error { got = r.Operation.ID; return nil }
+			}, respondWith(204, ""), placeOrder, star)
+			for path, want := range requests {
+				if server.send(request{path: path}); got != want {
+					t.Errorf("base %q: %s was authorized as %s, want %s", base, path, got, want)
+				}
+			}
+		})
 	}
 }

@@ -239,6 +239,115 @@ func TestMiddlewareFromAnotherPackage(t *testing.T) {
 	})
 }
 
+// Version 1's Middleware covers the whole server. In version 2, the operation has another name.
+func TestKeyedRequestBehindAnotherVersionIsRefused(t *testing.T) {
+	forEach(t, versions, func(t *testing.T, v version) {
+		for name, c := range map[string]struct{ hasKey, hasOwnGuard bool }{
+			"key": {hasKey: true}, "key, two guards": {true, true}, "transaction": {}, "transaction, two guards": {hasOwnGuard: true},
+		} {
+			older := &runtime.Operation{ID: "settle", Method: "POST", Path: "/orders/{order}/pay", Status: 201}
+			if c.hasKey {
+				older.Idempotent, older.KeyHeader, older.CheckKey = true, payOrder.KeyHeader, payOrder.CheckKey
+			}
+			guard := newSQLGuard(t, runtime.Config{Mode: runtime.ModeTransactional})
+			guarded := runtime.Middleware(guard, []*runtime.Operation{older, pay})
+			s := newShop(v, func(next http.Handler) http.Handler {
+				return signIn(guarded(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+					tx, _ := sqlstore.Tx(r.Context())
+					if _, err := tx.ExecContext(r.Context(), "SELECT 1"); err != nil { // in place of SET LOCAL ROLE
+						t.Error(err)
+					}
+					next.ServeHTTP(w, r)
+				})))
+			})
+			if c.hasOwnGuard {
+				guard = newSQLGuard(t, runtime.Config{Mode: runtime.ModeTransactional})
+			}
+			s.mount(functions{payOrder: sends(new(201))}.routes(guard))
+			for range 2 {
+				got := v.send(s, "POST /orders/1/pay", "Authorization", "ann", "Idempotency-Key", "pay-1")
+				if got.Code != 500 || !strings.Contains(got.Body.String(), "each API version") {
+					t.Errorf("%s: got %d %s, want a refusal that names the remedy", name, got.Code, got.Body)
+				}
+			}
+			if got := v.send(s, "POST /orders/1/pay", "Authorization", "ann"); got.Code != 201 {
+				t.Errorf("%s: got %d %s without a key, want 201", name, got.Code, got.Body)
+			}
+		}
+	})
+}
+
+func TestFunctionDoesNotTakeOverAnOwnRoute(t *testing.T) {
+	forEach(t, versions, func(t *testing.T, v version) {
+		for _, method := range []string{"POST", "ANY"} {
+			guard, _ := newGuard(t)
+			s := newShop(v, signIn)
+			s.own(method, "/orders/:order/pay", sends(new(203)))
+			if got := panicOf(func() { s.mount(functions{payOrder: sends(new(201))}.routes(guard)) }); !strings.Contains(got, "/orders/:id/pay") {
+				t.Errorf("%s: panic = %q, want one that names the route", method, got)
+			}
+		}
+	})
+}
+
+func TestOwnRouteWithExtensionIsRefused(t *testing.T) {
+	forEach(t, versions, func(t *testing.T, v version) {
+		op := new(*payOrder)
+		op.Path = "/shop/payments.{format}"
+		guard, _ := newGuard(t)
+		s := newShop(v, signIn)
+		s.mount(functions{op: sends(new(201))}.routes(guard, op))
+		s.own("POST", "/shop/payments.:format", sends(new(203)))
+		if got := v.send(s, "POST /shop/payments.json", "Idempotency-Key", "pay-1"); got.Code != 500 {
+			t.Errorf("got %d %s, want a refusal", got.Code, got.Body)
+		}
+	})
+}
+
+func TestMiddlewareSeesTheDeclaredPath(t *testing.T) {
+	t.Parallel()
+	for declared, other := range map[string]string{"/café": "/caf%c3%a9/1", "/caf%C3%A9": "/café/1"} {
+		op := &runtime.Operation{ID: "close", Method: "DELETE", Path: declared + "/{id}", Status: 204}
+		route := declared + "/:id"
+		var seen string
+		e4, e5 := echo4.New(), echo5.New()
+		e4.Use(func(next echo4.HandlerFunc) echo4.HandlerFunc {
+			return func(c echo4.Context) error { seen = c.Path(); return next(c) }
+		})
+		e5.Use(func(next echo5.HandlerFunc) echo5.HandlerFunc {
+			return func(c *echo5.Context) error { seen = c.Path(); return next(c) }
+		})
+		guard, _ := newGuard(t)
+		routes := functions{op: sends(new(204))}.routes(guard, op)
+		echov4.Mount(e4, e4.Group("/:shop"), routes)
+		echov5.Mount(e5, e5.Group("/:shop"), routes)
+		for _, server := range []http.Handler{e4, e5} {
+			for _, path := range []string{"/caf%C3%A9/1", other, "/caf%C3%A9/%31", "/caf%C3%A9/a%2Fb", "/caf%C3%A9/a%20b"} {
+				if got := (version{base: "/north"}).send(server, "DELETE "+path); got.Code != 204 || seen != "/:shop"+route {
+					t.Errorf("%T, %s: got %d on route %s, want 204 on %s", server, path, got.Code, seen, route)
+				}
+			}
+		}
+	}
+}
+
+// The generated Handler has no function for the GET, which the application serves beside it.
+func TestOwnGETBesideHandlerAuthorizesReplay(t *testing.T) {
+	t.Parallel()
+	guard, _ := newGuard(t)
+	status := new(200)
+	mux := http.NewServeMux()
+	mux.Handle("/", codec.NewRouter(functions{payOrder: sends(new(201))}.routes(guard)))
+	mux.HandleFunc("GET /orders/{id}", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(*status) })
+	server := runtime.Protect(signIn(mux), guard, payOrder)
+	for _, step := range [][2]int{{200, 201}, {200, 201}, {403, 500}, {501, 201}} {
+		*status = step[0]
+		if got := (version{}).send(server, "POST /orders/1/pay", "Authorization", "ann", "Idempotency-Key", "pay-1"); got.Code != step[1] {
+			t.Errorf("the GET returns %d: got %d %s, want %d", step[0], got.Code, got.Body, step[1])
+		}
+	}
+}
+
 // Config can list only one package's operation, so the setting also applies to its copy.
 func TestReadOnlyReachesAnotherPackage(t *testing.T) {
 	forEach(t, mounts, func(t *testing.T, v version) {
