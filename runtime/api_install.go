@@ -35,8 +35,9 @@ import (
 // is set, and for operations from non-Iceberg specs, whose keys depend on the principal.
 //
 // Once a server uses Middleware, Protect expects it on every route that serves the operations. If a
-// keyed request succeeds without it, the guard logs an error naming the route. Unless
-// Config.Authorize is set, Protect then guards that operation directly until the node restarts.
+// keyed request succeeds without it, the guard logs an error naming the route, and this node
+// answers its retries with 500 for five minutes. Where the rules above allow it, Protect then guards
+// that operation directly until the node restarts.
 //
 // Anyone can reach a guard that runs ahead of authentication, so it reads at most 16 KiB of a
 // request until the server has accepted that client's credentials. For a larger request, your
@@ -85,7 +86,8 @@ func Protect(server http.Handler, g *Guard, operations ...*Operation) http.Handl
 // Config.Authorize. With a nil guard, every request passes through.
 //
 // The longest matching template wins, so under the base path /base, a request for /x is mistaken
-// for /{a}/{b} or /base/x. If you have such paths, set Config.BasePath.
+// for /{a}/{b} or /base/x. If you have such paths, set Config.BasePath. If decoding %2F would turn a
+// path into another operation or object, as some routers do, Config.Authorize is called for both.
 //
 // The guard sends its own reads (subrequests), such as loadTable, using the caller's headers and
 // context. It uses them to check whether a failed request was applied and whether the caller may

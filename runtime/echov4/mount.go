@@ -40,9 +40,9 @@ type Middlewares map[*runtime.Operation][]echo.MiddlewareFunc
 // "mine". Mount panics only for a route with the same method and path, ignoring parameter names, as
 // one of your functions or GET /v1/config.
 //
-// If you add such a route after Mount, Echo replaces the API's, and the guard logs an error when
-// your route first serves a keyed request. To notice that, Mount wraps e.OnAddRouteHandler
-// (e.OnAddRoute on Echo 5), so set your own hook before calling it.
+// If you add such a route after Mount, Echo replaces the API's, and keyed requests for it get 500
+// unless you have a Middleware for the operation. To notice that, Mount wraps
+// e.OnAddRouteHandler (e.OnAddRoute on Echo 5), so set your own hook before calling it.
 //
 // # Unknown paths
 //
