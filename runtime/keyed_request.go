@@ -66,19 +66,8 @@ func (k *keyedRequest) serveKeyed() error {
 		return g.overrideRejection(r, state.op, withReason("not-authorized", err))
 	}
 	k.setRequest(authorized)
-	// The key needs its own transaction, which would lack the outer one's settings, such as a role for
-	// row-level security, and wait for its locks.
-	if k.isBehindOtherVersion && isInTransaction(r.Context()) && !rollback.IsUnused(r.Context()) {
-		return otherVersionError()
-	}
-	if Principal(k.r.Context()) == "" {
-		// Nothing shows that these credentials were verified, and a replay would skip a later check. They
-		// may just have expired, if authentication leaves the rejection to the handler, so this is a 401.
-		// The call also caches them for the record, because the handler may remove them.
-		if len(k.caller.Credentials()) > 0 && state.op.RequiresAuth {
-			return g.overrideRejection(r, state.op, withReason("no-principal", Errorf(http.StatusUnauthorized, "",
-				"The credentials were not accepted; if they are valid, the server must call runtime.WithPrincipal before the guard")))
-		}
+	if err := k.checkSetup(); err != nil {
+		return err
 	}
 
 	anyVersion := g.cfg.AnyUUIDVersion || g.cfg.isReadOnly(state.op) || k.traits.AcceptsAnyUUID
@@ -106,6 +95,28 @@ func (k *keyedRequest) serveKeyed() error {
 		defer k.progress.finally(k.startKeyedCommit())
 	}
 	return k.runOrAwaitDuplicate()
+}
+
+// checkSetup refuses a request whose retry the guard couldn't handle safely from its position in the
+// server.
+func (k *keyedRequest) checkSetup() error {
+	ctx := k.r.Context()
+	// The key needs its own transaction, which would lack the outer one's settings, such as a role for
+	// row-level security, and wait for its locks.
+	if k.isBehindOtherVersion && isInTransaction(ctx) && !rollback.IsUnused(ctx) {
+		return otherVersionError()
+	}
+	if Principal(ctx) != "" {
+		return nil
+	}
+	credentials := k.caller.Credentials() // also caches them for the record, because the handler may remove them
+	if len(credentials) == 0 || !k.state.op.RequiresAuth {
+		return nil
+	}
+	// Nothing shows that these credentials were verified, and a replay would skip a later check. They
+	// may just have expired, if authentication leaves the rejection to the handler, so this is a 401.
+	return k.g.overrideRejection(k.r, k.state.op, withReason("no-principal", Errorf(http.StatusUnauthorized, "",
+		"The credentials were not accepted; if they are valid, the server must call runtime.WithPrincipal before the guard")))
 }
 
 // lifetime returns how long the client may retry with its key.
