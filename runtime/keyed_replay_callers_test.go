@@ -71,6 +71,33 @@ func TestReconcileAnswersOnlyTheFirstCaller(t *testing.T) {
 	}
 	lost := func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) }
 	wantStatuses(t, reconciling, lost, []string{"ann", "bob", "ann", "bob", "ann"}, 502, 500, 200, 500, 200)
+
+	// With a rule, the reservation also holds a pre-image.
+	synctest.Test(t, func(t *testing.T) {
+		op := new(*placeOrder)
+		op.Path, op.Rule = "/orders/{id}", &runtime.Rule{Effect: "update", Load: "/orders/{id}"}
+		mux := http.NewServeMux()
+		mux.HandleFunc("POST /orders/{id}", lost)
+		mux.HandleFunc("GET /orders/{id}", func(w http.ResponseWriter, r *http.Request) { _ = respondWith(200, "{}")(w, r) })
+		var isReconciling bool
+		server := newServer(t, nil, func(cfg *runtime.Config) {
+			cfg.Reconcile = func(context.Context, *runtime.Request) (runtime.ReconcileResult, any, error) {
+				if !isReconciling {
+					return runtime.ReconcileUnknown, nil, nil
+				}
+				return runtime.ReconcileApplied, map[string]string{"owner": "ann"}, nil
+			}
+		})
+		server.http = runtime.Middleware(server.guard, []*runtime.Operation{op})(mux)
+		for i, user := range []string{"ann", "bob", "ann"} {
+			r := orderAs(user)
+			r.path = "/orders/7"
+			if got := server.send(r); strings.Contains(got.Body.String(), "owner") != (i == 2) {
+				t.Errorf("request %d, from %s: got %d %s, want the order only for Ann's retry", i+1, user, got.Code, got.Body)
+			}
+			isReconciling = true
+		}
+	})
 }
 
 func TestRedirectIsStoredUnlessItLeadsToAnOperation(t *testing.T) {
