@@ -1,6 +1,7 @@
 package runtime
 
 import (
+	"fmt"
 	"net/http"
 	"path"
 	"slices"
@@ -52,6 +53,47 @@ func (e endpoint) rule() *iceberg.Rule {
 // escapedPath returns the request's encoded path, in which "+" means a space; see
 // iceberg.EscapedPath.
 func escapedPath(r *http.Request) string { return iceberg.EscapedPath(r) }
+
+// pathOf returns the request's encoded path without Config.BasePath.
+func (g *Guard) pathOf(r *http.Request) string { return g.withoutBase(escapedPath(r)) }
+
+// withoutBase removes Config.BasePath from an encoded path, in any spelling that a router may accept.
+// It returns other paths unchanged, because http.StripPrefix may already have removed it.
+func (g *Guard) withoutBase(escaped string) string {
+	if len(g.base) == 0 {
+		return escaped
+	}
+	for _, spelling := range []string{escaped, path.Clean(escaped), path.Clean(pathmatch.SlashDecoder.Replace(escaped))} {
+		segments := strings.Split(spelling, "/")[1:]
+		if len(segments) <= len(g.base) {
+			continue
+		}
+		if _, ok := pathmatch.MatchEnd(g.base, segments[:len(g.base)]); ok {
+			return "/" + strings.Join(segments[len(g.base):], "/")
+		}
+	}
+	return escaped
+}
+
+// refuseAmbiguity panics if a base path could make the guard authorize the wrong operation or ignore
+// a key.
+func (g *Guard) refuseAmbiguity(routes routeTable) {
+	if g.cfg.BasePath != "" {
+		return
+	}
+	for i, long := range routes {
+		if long.HasPrefix || !strings.Contains(long.Tail[0], "{") { // only a parameter can match the base path
+			continue
+		}
+		for _, short := range routes[i+1:] {
+			isAtRisk := g.cfg.Authorize != nil && short.op != configOperation || long.op.Idempotent || short.op.Idempotent
+			if isAtRisk && long.op.Method == short.op.Method && len(long.Tail) > len(short.Tail) && long.Captures(short.Suffix) {
+				panic(fmt.Sprintf(`runtime: under a base path, %s looks like %s; set Config.BasePath, to "/" if there is none`,
+					short.op.Endpoint(), long.op.Path))
+			}
+		}
+	}
+}
 
 // expectedErrorType returns the error type that Iceberg clients expect from op for status, or an
 // empty string. op may be nil.
@@ -143,6 +185,7 @@ type servedOperations struct {
 
 	// These maps are keyed by endpoint.route.
 	inMiddleware map[string]bool
+	inRouter     map[string]bool
 	inHandler    map[string]*Operation
 	handlers     map[string][]*guardedHandler // of generated APIs
 	// implemented holds the endpoints whose generated handlers have a function.
@@ -155,7 +198,7 @@ type servedOperations struct {
 
 func newServedOperations() servedOperations {
 	return servedOperations{
-		generated: map[*Operation]endpoint{}, inHandler: map[string]*Operation{},
+		generated: map[*Operation]endpoint{}, inHandler: map[string]*Operation{}, inRouter: map[string]bool{},
 		inMiddleware: map[string]bool{}, implemented: map[string]bool{}, handlers: map[string][]*guardedHandler{},
 	}
 }
@@ -186,6 +229,13 @@ func (s *servedOperations) hasInner(e endpoint) bool {
 	return op.needsPrincipal() || s.implemented[op.Endpoint()]
 }
 
+// isIn reports whether the application created a Middleware or an adapter's Protect for e.
+func (s *servedOperations) isIn(l entry.Layer, e endpoint) bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return l == entry.InMiddleware && s.inMiddleware[e.route] || l == entry.InRouter && s.inRouter[e.route]
+}
+
 // isLeftToMiddleware reports whether e has no function, and the application created a Middleware
 // for it.
 func (s *servedOperations) isLeftToMiddleware(e endpoint) bool {
@@ -209,6 +259,8 @@ func (s *servedOperations) add(e endpoint, l entry.Layer) {
 		s.inHandler[e.route] = e.op
 	case entry.InMiddleware:
 		s.inMiddleware[e.route] = true
+	case entry.InRouter:
+		s.inRouter[e.route] = true
 	}
 	if slices.Contains(s.operations, e.op) {
 		return

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/onceberg/onceberg/internal/database/rollback"
 	"github.com/onceberg/onceberg/internal/keytime"
 	"github.com/onceberg/onceberg/internal/wait"
 	"github.com/onceberg/onceberg/runtime/internal/binding"
@@ -33,6 +34,8 @@ type keyedRequest struct {
 	// binding instead.
 	binding store.Binding
 	history recovery.History
+
+	isBehindOtherVersion bool // another package's Middleware is serving the request
 
 	waited bool
 	// sawOtherAttempt is true if the store returned another attempt's reservation, whose lease ends
@@ -63,8 +66,8 @@ func (k *keyedRequest) serveKeyed() error {
 		return g.overrideRejection(r, state.op, withReason("not-authorized", err))
 	}
 	k.setRequest(authorized)
-	if Principal(k.r.Context()) == "" {
-		k.caller.Credentials() // cache them for the record, because the handler may remove them
+	if err := k.checkSetup(); err != nil {
+		return err
 	}
 
 	anyVersion := g.cfg.AnyUUIDVersion || g.cfg.isReadOnly(state.op) || k.traits.AcceptsAnyUUID
@@ -79,16 +82,49 @@ func (k *keyedRequest) serveKeyed() error {
 	if k.binding, err = k.newBinding(); err != nil {
 		return g.overrideRejection(r, state.op, withReason("unreadable-request", err))
 	}
-	claim := store.Claim{Key: key, Binding: k.binding, Lease: g.cfg.Lease, Retain: g.cfg.Lifetime + g.cfg.Grace, NoTakeover: true}
+	claim := store.Claim{Key: key, Binding: k.binding, Lease: g.cfg.Lease, Retain: k.lifetime() + g.cfg.Grace, NoTakeover: true}
 	k.key = g.keys.New(claim, requestLog{g.cfg.Logger, state})
 	k.key.Claim.Retry = k.keyAge() > retryAge
 	k.history.Key = key
+	if state.op.needsPrincipal() && Principal(k.r.Context()) == "" {
+		k.history.NoteCaller(k.caller.Credentials())
+	}
 
 	// DuckDB's commits get their key from the proxy, and may be resent without it.
 	if k.traits.IsCheckedCommit && recovery.ClientOf(k.r.Header).DeletesAfterAnyError {
 		defer k.progress.finally(k.startKeyedCommit())
 	}
 	return k.runOrAwaitDuplicate()
+}
+
+// checkSetup refuses a request whose retry the guard couldn't handle safely from its position in the
+// server.
+func (k *keyedRequest) checkSetup() error {
+	ctx := k.r.Context()
+	// The key needs its own transaction, which would lack the outer one's settings, such as a role for
+	// row-level security, and wait for its locks.
+	if k.isBehindOtherVersion && isInTransaction(ctx) && !rollback.IsUnused(ctx) {
+		return otherVersionError()
+	}
+	if Principal(ctx) != "" {
+		return nil
+	}
+	credentials := k.caller.Credentials() // also caches them for the record, because the handler may remove them
+	if len(credentials) == 0 || !k.state.op.RequiresAuth {
+		return nil
+	}
+	// Nothing shows that these credentials were verified, and a replay would skip a later check. They
+	// may just have expired, if authentication leaves the rejection to the handler, so this is a 401.
+	return k.g.overrideRejection(k.r, k.state.op, withReason("no-principal", Errorf(http.StatusUnauthorized, "",
+		"The credentials were not accepted; if they are valid, the server must call runtime.WithPrincipal before the guard")))
+}
+
+// lifetime returns how long the client may retry with its key.
+func (k *keyedRequest) lifetime() time.Duration {
+	if k.state.op.needsPrincipal() {
+		return k.g.otherLifetime
+	}
+	return k.g.cfg.Lifetime
 }
 
 // retryAge is the key age, by its timestamp, beyond which a request is probably a retry, so that
@@ -190,8 +226,10 @@ func (k *keyedRequest) respondFromRecord(record *store.Record) (done bool, err e
 		return true, k.g.overrideRejection(k.r, k.state.op, k.keyReusedError())
 	}
 	if !same || !binding.HasSameTenant(record.Binding.Operation, k.entryRequest()) {
-		// A guard without an entry point binds the key to the headers that middleware has set.
-		if same && binding.HasSameTenant(record.Binding.Operation, k.r) {
+		// This may still be the first caller. A guard without an entry point binds the key to the headers
+		// that middleware has set, and a commit's retry may reach another node under another address.
+		mayBeOtherNode := k.state.op.declaresHost() && !k.state.op.needsPrincipal()
+		if same && (mayBeOtherNode || binding.HasSameTenant(record.Binding.Operation, k.r)) {
 			return true, k.g.overrideRejection(k.r, k.state.op, k.keyReusedError())
 		}
 		return true, k.keyReusedError()
@@ -204,15 +242,17 @@ func (k *keyedRequest) respondFromRecord(record *store.Record) (done bool, err e
 	return true, k.replay(record.Outcome)
 }
 
-// mayDifferOnlyByPosition reports whether a principal mismatch could be spurious. During a rolling
-// migration from Middleware to Protect, only some nodes know the principal, so the same caller can
-// appear with and without one.
+// mayDifferOnlyByPosition reports whether a principal mismatch could be spurious, because the same
+// caller can appear with and without one. Its token may have expired on a server that rejects it
+// only behind the guard, or only some nodes may know the principal during a rolling migration from
+// Middleware to Protect.
 func (k *keyedRequest) mayDifferOnlyByPosition(record *store.Record) bool {
 	if record.Binding.Request != k.key.Claim.Binding.Request || !binding.HasSamePath(record.Binding, k.r, k.state.op.ID) {
 		return false
 	}
-	if k.state.position.IsBeforeAuthentication() {
-		return true // this node does not know the principal
+	hasUnverifiedToken := Principal(k.r.Context()) == "" && len(k.caller.Credentials()) > 0
+	if k.state.position.IsBeforeAuthentication() || hasUnverifiedToken {
+		return true
 	}
 	if !record.Final() {
 		return true // a reservation doesn't reveal where the other guard runs
@@ -236,7 +276,7 @@ func (k *keyedRequest) inProgressError() error {
 
 	// The retry should arrive before the key's lifetime ends. The key's age depends on the client's
 	// clock, so it may be wrong.
-	remaining := k.g.cfg.Lifetime - max(k.keyAge(), 0) - time.Second
+	remaining := k.lifetime() - max(k.keyAge(), 0) - time.Second
 	pause := k.g.cfg.WaitTimeout
 	if client.HasFewRetries {
 		// The retries must outlast a slow handler or a crashed node's lease.

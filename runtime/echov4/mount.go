@@ -40,9 +40,9 @@ type Middlewares map[*runtime.Operation][]echo.MiddlewareFunc
 // "mine". Mount panics only for a route with the same method and path, ignoring parameter names, as
 // one of your functions or GET /v1/config.
 //
-// If you add such a route after Mount, Echo replaces the API's, and the guard logs an error when
-// your route first serves a keyed request. To notice that, Mount wraps e.OnAddRouteHandler
-// (e.OnAddRoute on Echo 5), so set your own hook before calling it.
+// If you add such a route after Mount, Echo replaces the API's, and keyed requests for it get 500
+// unless you have a Middleware for the operation. To notice that, Mount wraps
+// e.OnAddRouteHandler (e.OnAddRoute on Echo 5), so set your own hook before calling it.
 //
 // # Unknown paths
 //
@@ -128,6 +128,7 @@ type mounted struct {
 // layer is middleware for e.Pre that calls serve for the requests that the API covers.
 func (m mounted) layer(next echo.HandlerFunc) echo.HandlerFunc {
 	return func(c echo.Context) error {
+		m.UseDeclaredPath(c.Request())
 		if mount.HasErrorWriter(c) {
 			return next(c)
 		}

@@ -144,22 +144,31 @@ func TestOwnRouteWithLongestPathIsKept(t *testing.T) {
 	})
 }
 
-// Echo has one route for both operations, and only the second has a function. That function is
-// reached if it has the longest path, and the application's own route otherwise.
+// Echo has one route for both operations, and only the second has a function.
 func TestOwnRouteAndJoinedFunction(t *testing.T) {
 	forEach(t, versions[:2], func(t *testing.T, v version) {
-		for path, want := range map[string]int{"/plans": 203, "/recurring-subscriptions": 200} {
+		for _, path := range []string{"/plans", "/recurring-subscriptions"} {
 			archive := &runtime.Operation{ID: "archive", Method: "POST", Path: path + "/{id}:archive", Status: 200}
 			cancel := &runtime.Operation{ID: "cancel", Method: "POST", Path: path + "/{id}:cancel", Status: 200}
 			guard, _ := newGuard(t)
 			s := newShop(v, signIn)
 			s.own("POST", path+"/:id", sends(new(203)))
-			s.mount(functions{cancel: sends(new(200))}.routes(guard, archive, cancel))
-			if got := v.send(s, "POST "+path+"/1:cancel"); got.Code != want {
-				t.Errorf("%s: got %d %s, want %d", path, got.Code, got.Body, want)
+			if panicOf(func() { s.mount(functions{cancel: sends(new(200))}.routes(guard, archive, cancel)) }) == "" {
+				t.Errorf("%s: want a panic, because only one of the two handlers can run", path)
 			}
 		}
 	})
+}
+
+// panicOf returns the text of f's panic, or "" if it returns.
+func panicOf(f func()) (text string) {
+	defer func() {
+		if value := recover(); value != nil {
+			text = fmt.Sprint(value)
+		}
+	}()
+	f()
+	return ""
 }
 
 // The application guards its own routes with one generated package, and mounts another's handlers.
@@ -198,6 +207,14 @@ func TestMiddlewareFromAnotherPackage(t *testing.T) {
 						return v.send(s, request, headers...)
 					}
 
+					if older[0].KeyHeader == payOrder.KeyHeader { // Middleware would replay without this package's checks
+						for range 2 {
+							if got := send("POST /orders/1/pay", "pay-1"); !strings.Contains(got.Body.String(), "misconfigured") || runs != 0 {
+								t.Errorf("got %d %s after %d runs, want a refusal", got.Code, got.Body, runs)
+							}
+						}
+						return
+					}
 					for want, err := range map[int]error{403: errSuspended, 503: context.DeadlineExceeded} {
 						refusal = err
 						for _, r := range [][2]string{{"POST /orders/1/pay", "pay-1"}, {"POST /orders/1/pay", ""}, {"GET /customers/1/addresses", ""}} {
@@ -222,31 +239,113 @@ func TestMiddlewareFromAnotherPackage(t *testing.T) {
 	})
 }
 
-// Middleware holds the key for both versions, but the second one's spec describes its response.
-func TestResponseOfAnotherVersion(t *testing.T) {
-	forEach(t, mounts, func(t *testing.T, v version) {
-		for _, status := range []int{http.StatusOK, http.StatusTemporaryRedirect} {
-			newer := new(*payOrder)
-			newer.Status = status
-			newer.Headers = []string{"X-Receipt"}
-			newer.Secrets = []runtime.Secret{{Pointer: "/pin"}}
+// Version 1's Middleware covers the whole server. In version 2, the operation has another name.
+func TestKeyedRequestBehindAnotherVersionIsRefused(t *testing.T) {
+	forEach(t, versions, func(t *testing.T, v version) {
+		for name, c := range map[string]struct{ hasKey, hasOwnGuard bool }{
+			"key": {hasKey: true}, "key, two guards": {true, true}, "transaction": {}, "transaction, two guards": {hasOwnGuard: true},
+		} {
+			older := &runtime.Operation{ID: "settle", Method: "POST", Path: "/orders/{order}/pay", Status: 201}
+			if c.hasKey {
+				older.Idempotent, older.KeyHeader, older.CheckKey = true, payOrder.KeyHeader, payOrder.CheckKey
+			}
 			guard := newSQLGuard(t, runtime.Config{Mode: runtime.ModeTransactional})
-			guarded := runtime.Middleware(guard, []*runtime.Operation{payOrder})
-			s := newShop(v, func(next http.Handler) http.Handler { return signIn(guarded(next)) })
-			table := codec.NewRouteTable([]*runtime.Operation{newer})
-			table.Add(newer, guard, func(w http.ResponseWriter, r *http.Request) error {
-				runtime.SetHeader(r.Context(), "X-Receipt", "7")
-				return codec.Respond(w, r, newer, map[string]int{"id": 1, "pin": 1234}, "application/json")
+			guarded := runtime.Middleware(guard, []*runtime.Operation{older, pay})
+			s := newShop(v, func(next http.Handler) http.Handler {
+				return signIn(guarded(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+					tx, _ := sqlstore.Tx(r.Context())
+					if _, err := tx.ExecContext(r.Context(), "SELECT 1"); err != nil { // in place of SET LOCAL ROLE
+						t.Error(err)
+					}
+					next.ServeHTTP(w, r)
+				})))
 			})
-			s.mount(table.Routes())
-			for _, want := range []string{`{"id":1,"pin":1234}`, `{"id":1}`} {
+			if c.hasOwnGuard {
+				guard = newSQLGuard(t, runtime.Config{Mode: runtime.ModeTransactional})
+			}
+			s.mount(functions{payOrder: sends(new(201))}.routes(guard))
+			for range 2 {
 				got := v.send(s, "POST /orders/1/pay", "Authorization", "ann", "Idempotency-Key", "pay-1")
-				if got.Code != status || strings.TrimSpace(got.Body.String()) != want || got.Header().Get("X-Receipt") != "7" {
-					t.Errorf("got %d %v %s, want %d %s with X-Receipt", got.Code, got.Header(), got.Body, status, want)
+				if got.Code != 500 || !strings.Contains(got.Body.String(), "each API version") {
+					t.Errorf("%s: got %d %s, want a refusal that names the remedy", name, got.Code, got.Body)
 				}
+			}
+			if got := v.send(s, "POST /orders/1/pay", "Authorization", "ann"); got.Code != 201 {
+				t.Errorf("%s: got %d %s without a key, want 201", name, got.Code, got.Body)
 			}
 		}
 	})
+}
+
+func TestFunctionDoesNotTakeOverAnOwnRoute(t *testing.T) {
+	forEach(t, versions, func(t *testing.T, v version) {
+		for _, method := range []string{"POST", "ANY"} {
+			guard, _ := newGuard(t)
+			s := newShop(v, signIn)
+			s.own(method, "/orders/:order/pay", sends(new(203)))
+			if got := panicOf(func() { s.mount(functions{payOrder: sends(new(201))}.routes(guard)) }); !strings.Contains(got, "/orders/:id/pay") {
+				t.Errorf("%s: panic = %q, want one that names the route", method, got)
+			}
+		}
+	})
+}
+
+func TestOwnRouteWithExtensionIsRefused(t *testing.T) {
+	forEach(t, versions, func(t *testing.T, v version) {
+		op := new(*payOrder)
+		op.Path = "/shop/payments.{format}"
+		guard, _ := newGuard(t)
+		s := newShop(v, signIn)
+		s.mount(functions{op: sends(new(201))}.routes(guard, op))
+		s.own("POST", "/shop/payments.:format", sends(new(203)))
+		if got := v.send(s, "POST /shop/payments.json", "Idempotency-Key", "pay-1"); got.Code != 500 {
+			t.Errorf("got %d %s, want a refusal", got.Code, got.Body)
+		}
+	})
+}
+
+func TestMiddlewareSeesTheDeclaredPath(t *testing.T) {
+	t.Parallel()
+	for declared, other := range map[string]string{"/café": "/caf%c3%a9/1", "/caf%C3%A9": "/café/1"} {
+		op := &runtime.Operation{ID: "close", Method: "DELETE", Path: declared + "/{id}", Status: 204}
+		route := declared + "/:id"
+		var seen string
+		e4, e5 := echo4.New(), echo5.New()
+		e4.Use(func(next echo4.HandlerFunc) echo4.HandlerFunc {
+			return func(c echo4.Context) error { seen = c.Path(); return next(c) }
+		})
+		e5.Use(func(next echo5.HandlerFunc) echo5.HandlerFunc {
+			return func(c *echo5.Context) error { seen = c.Path(); return next(c) }
+		})
+		guard, _ := newGuard(t)
+		routes := functions{op: sends(new(204))}.routes(guard, op)
+		echov4.Mount(e4, e4.Group("/:shop"), routes)
+		echov5.Mount(e5, e5.Group("/:shop"), routes)
+		for _, server := range []http.Handler{e4, e5} {
+			for _, path := range []string{"/caf%C3%A9/1", other, "/caf%C3%A9/%31", "/caf%C3%A9/a%2Fb", "/caf%C3%A9/a%20b"} {
+				if got := (version{base: "/north"}).send(server, "DELETE "+path); got.Code != 204 || seen != "/:shop"+route {
+					t.Errorf("%T, %s: got %d on route %s, want 204 on %s", server, path, got.Code, seen, route)
+				}
+			}
+		}
+	}
+}
+
+// The generated Handler has no function for the GET, which the application serves beside it.
+func TestOwnGETBesideHandlerAuthorizesReplay(t *testing.T) {
+	t.Parallel()
+	guard, _ := newGuard(t)
+	status := new(200)
+	mux := http.NewServeMux()
+	mux.Handle("/", codec.NewRouter(functions{payOrder: sends(new(201))}.routes(guard)))
+	mux.HandleFunc("GET /orders/{id}", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(*status) })
+	server := runtime.Protect(signIn(mux), guard, payOrder)
+	for _, step := range [][2]int{{200, 201}, {200, 201}, {403, 500}, {501, 201}} {
+		*status = step[0]
+		if got := (version{}).send(server, "POST /orders/1/pay", "Authorization", "ann", "Idempotency-Key", "pay-1"); got.Code != step[1] {
+			t.Errorf("the GET returns %d: got %d %s, want %d", step[0], got.Code, got.Body, step[1])
+		}
+	}
 }
 
 // Config can list only one package's operation, so the setting also applies to its copy.
@@ -262,16 +361,14 @@ func TestReadOnlyReachesAnotherPackage(t *testing.T) {
 			}
 			return codec.RespondEmpty(w, r)
 		}}.routes(guard))
-		for _, key := range [][]string{nil, {"Idempotency-Key", "pay-1"}} {
-			if got := v.send(s, "POST /orders/1/pay", append(key, "Authorization", "ann")...); got.Code != 201 {
-				t.Errorf("key %q: got %d %s, want 201", key, got.Code, got.Body)
-			}
+		if got := v.send(s, "POST /orders/1/pay", "Authorization", "ann"); got.Code != 201 {
+			t.Errorf("got %d %s, want 201", got.Code, got.Body)
 		}
 	})
 }
 
-// Mount can't tell whether the application guards a route that it keeps, so only a request that
-// bypasses the guard is reported.
+// A keyed request for a route that Mount keeps is refused if no layer can guard it. If the
+// application has a Middleware, only a request that bypasses it shows the mistake.
 func TestUnguardedOwnRouteIsReported(t *testing.T) {
 	forEach(t, versions, func(t *testing.T, v version) {
 		for _, op := range []*runtime.Operation{payOrder, generated.OperationDropNamespace} {
@@ -314,19 +411,22 @@ func TestUnguardedOwnRouteIsReported(t *testing.T) {
 				if c.hasProtect {
 					server = runtime.Protect(server, guard, op)
 				}
-				if logged := log.String(); strings.Count(logged, "level=") != 1 || !strings.Contains(logged, `level=INFO msg="one of your routes serves`) {
-					t.Errorf("%s, %s: want one info line at startup, got:\n%s", op.ID, name, logged)
-				}
 
 				key := uuid.Must(uuid.NewV7()).String()
 				for attempt := range 2 {
 					got := v.send(server, request, "Authorization", "ann", "Idempotency-Key", key)
+					if c.want != "" && (!c.isMiddlewareElsewhere || attempt > 0) {
+						if got.Code != 500 || (runs == 1) != c.isMiddlewareElsewhere {
+							t.Errorf("%s, %s: got %d after %d runs, want a refusal", op.ID, name, got.Code, runs)
+						}
+						continue
+					}
 					levels := regexp.MustCompile(`WARN|ERROR`).FindAllString(log.String(), -1)
 					if got.Code != op.Status || strings.Join(levels, " ") != c.want {
 						t.Errorf("%s, %s, attempt %d: got %d, want %d and %q in the log:\n%s", op.ID, name, attempt, got.Code, op.Status, c.want, log)
 					}
 				}
-				if (runs == 1) != (c.want == "") {
+				if runs > 1 {
 					t.Errorf("%s, %s: the route ran %d times, and the log has %q", op.ID, name, runs, c.want)
 				}
 			}
@@ -453,9 +553,9 @@ func TestAuthenticationBehindGuardIsReported(t *testing.T) {
 			s.protect(guard)
 
 			for _, key := range []string{"pay-1", "pay-2"} {
-				for _, token := range []string{"ann", "ann", "bob", "invalid"} {
+				for i, token := range []string{"ann", "ann", "bob", "invalid"} {
 					got := v.send(s, "POST /orders/1/pay", "Authorization", token, "Idempotency-Key", key)
-					if isAnns := got.Body.String() == "ann"; isAnns != (token == "ann") {
+					if isAnns := got.Body.String() == "ann"; isAnns != (i == 0) { // Ann's token may be revoked
 						t.Errorf("Authorize set = %t: %s got %d %s", authorize != nil, token, got.Code, got.Body)
 					}
 				}

@@ -26,6 +26,9 @@ type ReplayFacts struct {
 	// HandlerMayAuthenticate is true for such an operation on a catalog if the retry carries
 	// credentials but no middleware set a principal, so the handler itself may check them.
 	HandlerMayAuthenticate bool
+	// SkipsAuthentication is true if the first attempt was authenticated behind the guard, and nothing
+	// has authenticated the retry.
+	SkipsAuthentication bool
 	// MisreadsRefusal is true if the client would conclude from a 4xx that its applied request
 	// failed. After a commit it would delete live files. For an operation with an unknown effect,
 	// the caller may merely lack permission to load the object.
@@ -40,7 +43,7 @@ type ReplayFacts struct {
 	DeletesAfterAnyError bool
 
 	// IsAuthorized is true if Config.Authorize is set, and either the request has a principal or
-	// the guard cannot send subrequests. The guard then sends one only to complete a record.
+	// the guard cannot send subrequests to a catalog. It then sends one only to complete a record.
 	IsAuthorized bool
 	Caller       Caller
 	// LacksRequiredAuth is true if the spec requires authentication and the retry, unlike the first
@@ -100,11 +103,11 @@ const (
 func OnReplay(f ReplayFacts) Verdict {
 	isSuccess := is2xx(f.Status)
 	isForbidden := f.ReadStatus == http.StatusForbidden
-	isUnconfirmed := f.Read == ReadFailed || f.Read == ReadDenied || f.IsInconclusive
+	isUnconfirmed := f.Read == ReadFailed || f.Read == ReadDenied || f.IsInconclusive || f.SkipsAuthentication
 	needsSuccess := f.DeletesAfterAnyError && isSuccess
 	hasDroppedObject := f.IsDelete && f.Status == http.StatusNoContent && f.Caller == FirstCaller
 	isObjectForbidden := f.Read == ReadDenied && isForbidden && f.ReadsObject
-	isTokenUnchecked := f.HandlerMayAuthenticate && f.Read == ReadUnsupported
+	isTokenUnchecked := f.SkipsAuthentication || f.HandlerMayAuthenticate && f.Read == ReadUnsupported && f.HasData
 
 	switch {
 	// This client would delete live files after any error. It sent the original commit, and the
@@ -162,10 +165,11 @@ func OnReplay(f ReplayFacts) Verdict {
 
 	// The token may have been revoked, and neither middleware nor a subrequest shows that the
 	// server still accepts it.
-	case isTokenUnchecked && f.HasData && f.Caller == FirstCaller:
+	case isTokenUnchecked && f.Caller == FirstCaller:
 		return Verdict{
 			Action: StateUnknown, Reason: "caller-unchecked",
-			Message: "This request was already executed; to replay its response, the server must call WithPrincipal or implement listNamespaces",
+			Message: "This request was already executed; to replay its response, the server must call WithPrincipal before the guard, " +
+				"or a catalog must implement listNamespaces",
 		}
 
 	// The caller sent the first request, and the server hasn't rejected it since.

@@ -1,0 +1,310 @@
+package runtime_test
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+	"testing/iotest"
+	"testing/synctest"
+	"time"
+
+	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/store"
+)
+
+// The spec of this operation declares no security, so only the requests show who the caller is.
+var placeOrder = &runtime.Operation{
+	ID: "order", Method: http.MethodPost, Path: "/orders", Rule: &runtime.Rule{Effect: "unknown"},
+	Idempotent: true, KeyHeader: keyHeader, CheckKey: func(string) error { return nil },
+}
+
+func orderAs(user string) request {
+	return request{path: placeOrder.Path, key: "order-1", header: http.Header{"Authorization": {"Bearer " + user}}}
+}
+
+func wantStatuses(t *testing.T, configure func(*runtime.Config), handler http.HandlerFunc, users []string, want ...int) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		server := guarded(t, configure, func(w http.ResponseWriter, r *http.Request) error { handler(w, r); return nil }, placeOrder)
+		for i, user := range users {
+			if got := server.send(orderAs(user)); got.Code != want[i] {
+				t.Errorf("request %d, from %s: got %d %s, want %d", i+1, user, got.Code, got.Body, want[i])
+			}
+		}
+	})
+}
+
+func withAuthorize(cfg *runtime.Config) {
+	cfg.Authorize = func(context.Context, *runtime.Request) error { return nil }
+}
+
+func TestAuthorizeWithoutPrincipalComparesCredentials(t *testing.T) {
+	t.Parallel()
+	created := func(w http.ResponseWriter, r *http.Request) { _ = respondWith(201, "{}")(w, r) }
+	wantStatuses(t, withAuthorize, created, []string{"ann", "bob", "ann"}, 201, 500, 201)
+}
+
+func TestAuthenticationBehindTheGuardGetsNoReplay(t *testing.T) {
+	t.Parallel()
+	authenticated := func(w http.ResponseWriter, r *http.Request) {
+		_ = respondWith(201, "{}")(w, r.WithContext(runtime.WithPrincipal(r.Context(), "ann")))
+	}
+	wantStatuses(t, withAuthorize, authenticated, []string{"ann", "ann"}, 201, 500)
+	wantStatuses(t, func(*runtime.Config) {}, authenticated, []string{"ann", "ann"}, 201, 500)
+	withoutBody := func(w http.ResponseWriter, r *http.Request) {
+		_ = respondWith(204, "")(w, r.WithContext(runtime.WithPrincipal(r.Context(), "ann")))
+	}
+	wantStatuses(t, withAuthorize, withoutBody, []string{"ann", "ann"}, 204, 500)
+}
+
+func TestReconcileAnswersOnlyTheFirstCaller(t *testing.T) {
+	t.Parallel()
+	reconciling := func(cfg *runtime.Config) {
+		cfg.Reconcile = func(context.Context, *runtime.Request) (runtime.ReconcileResult, any, error) {
+			return runtime.ReconcileApplied, map[string]string{"owner": "ann"}, nil
+		}
+	}
+	lost := func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) }
+	wantStatuses(t, reconciling, lost, []string{"ann", "bob", "ann", "bob", "ann"}, 502, 500, 200, 500, 200)
+
+	// With a rule, the reservation also holds a pre-image.
+	synctest.Test(t, func(t *testing.T) {
+		op := new(*placeOrder)
+		op.Path, op.Rule = "/orders/{id}", &runtime.Rule{Effect: "update", Load: "/orders/{id}"}
+		mux := http.NewServeMux()
+		mux.HandleFunc("POST /orders/{id}", lost)
+		mux.HandleFunc("GET /orders/{id}", func(w http.ResponseWriter, r *http.Request) { _ = respondWith(200, "{}")(w, r) })
+		var isReconciling bool
+		server := newServer(t, nil, func(cfg *runtime.Config) {
+			cfg.Reconcile = func(context.Context, *runtime.Request) (runtime.ReconcileResult, any, error) {
+				if !isReconciling {
+					return runtime.ReconcileUnknown, nil, nil
+				}
+				return runtime.ReconcileApplied, map[string]string{"owner": "ann"}, nil
+			}
+		})
+		server.http = runtime.Middleware(server.guard, []*runtime.Operation{op})(mux)
+		for i, user := range []string{"ann", "bob", "ann"} {
+			r := orderAs(user)
+			r.path = "/orders/7"
+			if got := server.send(r); strings.Contains(got.Body.String(), "owner") != (i == 2) {
+				t.Errorf("request %d, from %s: got %d %s, want the order only for Ann's retry", i+1, user, got.Code, got.Body)
+			}
+			isReconciling = true
+		}
+	})
+}
+
+func TestRedirectIsStoredUnlessItLeadsToAnOperation(t *testing.T) {
+	t.Parallel()
+	for location, want := range map[string]int{"/orders/7": 1, "https://pay.test/7": 1, "/orders/": 2, "https://shop.test/orders": 2} {
+		for _, status := range []int{301, 307, 308} {
+			runs := 0
+			redirect := func(w http.ResponseWriter, r *http.Request) { runs++; http.Redirect(w, r, location, status) }
+			wantStatuses(t, func(*runtime.Config) {}, redirect, []string{"ann", "ann"}, status, status)
+			if runs != want {
+				t.Errorf("%d to %s: got %d runs, want %d", status, location, runs, want)
+			}
+		}
+	}
+}
+
+// guarded returns a server that runs handler behind Middleware for the given operations.
+func guarded(t *testing.T, configure func(*runtime.Config), handler runtime.Handler, operations ...*runtime.Operation) *testServer {
+	t.Helper()
+	server := newServer(t, handler, configure)
+	server.http = runtime.Middleware(server.guard, operations)(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_ = server.handle(w, r)
+	}))
+	return server
+}
+
+func TestRequiredCredentialsNeedAPrincipal(t *testing.T) {
+	t.Parallel()
+	op := new(*placeOrder)
+	op.RequiresAuth, op.Credentials = true, []runtime.RequestField{{In: "header", Name: "X-Badge"}}
+	for _, header := range []string{"X-Badge", "Authorization", "Cookie"} {
+		synctest.Test(t, func(t *testing.T) {
+			server := guarded(t, withAuthorize, respondWith(201, "{}"), op)
+			r := request{path: op.Path, key: "order-1", header: http.Header{header: {"session=ann"}}}
+			if got := server.send(r); got.Code != 401 || !strings.Contains(got.Body.String(), "WithPrincipal") {
+				t.Errorf("%s: got %d %s, want a 401 that names the remedy", header, got.Code, got.Body)
+			}
+			server.wantRuns(0)
+			server.send(request{path: op.Path, header: r.header}).want(201, "{}")
+			r.ctx = runtime.WithPrincipal(t.Context(), "ann")
+			server.send(r).want(201, "{}")
+			server.send(r).wantReplay(201, "{}")
+		})
+	}
+}
+
+func TestHeadersThatMiddlewareRemovesStillCount(t *testing.T) {
+	t.Parallel()
+	for header, want := range map[string]int{"Authorization": 500, "X-Shop": 422, "X-Project-Id": 422} {
+		synctest.Test(t, func(t *testing.T) {
+			server := guarded(t, func(cfg *runtime.Config) { cfg.TenantHeaders = []string{"X-Shop"} }, respondWith(201, "{}"), placeOrder)
+			next := server.http
+			server.http = runtime.Protect(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				r.Header.Del(header)
+				next.ServeHTTP(w, r)
+			}), server.guard, placeOrder)
+			as := func(value string) *response {
+				return server.send(request{path: placeOrder.Path, key: "order-1", header: http.Header{header: {value}}})
+			}
+			as("ann").want(201, "{}")
+			if got := as("bob"); got.Code != want {
+				t.Errorf("another %s: got %d %s, want %d", header, got.Code, got.Body, want)
+			}
+			as("ann").wantReplay(201, "{}")
+		})
+	}
+}
+
+func TestDeclaredHostIsCompared(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct {
+		op   *runtime.Operation
+		path string
+		want int
+	}{{placeOrder, placeOrder.Path, 422}, {updateTable, tablePath, 500}} { // an applied commit gets no 4xx
+		synctest.Test(t, func(t *testing.T) {
+			op := new(*test.op)
+			op.Selectors = []runtime.RequestField{{In: "header", Name: "Host"}}
+			server := guarded(t, withAuthorize, respondWith(200, "{}"), op)
+			sendTo := func(host, key string) *response {
+				return server.send(request{path: "http://" + host + test.path, key: key, ctx: runtime.WithPrincipal(t.Context(), "ann")})
+			}
+			key := newKey()
+			sendTo("north.test", key).want(200, "{}")
+			sendTo("NORTH.test", key).wantReplay(200, "{}")
+			if got := sendTo("south.test", key); got.Code != test.want {
+				t.Errorf("%s on another host: got %d %s, want %d", op.ID, got.Code, got.Body, test.want)
+			}
+
+			// A record from release 0.22 has the same request hash, but no digest of the host.
+			record := server.record(key)
+			claim := store.Claim{Key: newKey(), Token: store.NewToken(), Binding: record.Binding, Lease: time.Minute, Retain: time.Hour}
+			claim.Binding.Operation, _, _ = strings.Cut(claim.Binding.Operation, " tenant=")
+			_, err := server.store.Reserve(t.Context(), claim)
+			if err = errors.Join(err, server.store.Finalize(t.Context(), claim.Key, claim.Token, *record.Outcome, time.Hour)); err != nil {
+				t.Fatal(err)
+			}
+			sendTo("north.test", claim.Key).wantReplay(200, "{}")
+			sendTo("south.test", claim.Key).wantReplay(200, "{}")
+			server.wantRuns(1)
+		})
+	}
+}
+
+func TestOtherAPIsKeepRecordsForADay(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct {
+		op               *runtime.Operation
+		path             string
+		configured, want time.Duration
+	}{
+		{placeOrder, placeOrder.Path, 0, 24 * time.Hour},
+		{placeOrder, placeOrder.Path, 30 * time.Minute, 30 * time.Minute},
+		{createTable, tablesPath, 0, 30 * time.Minute},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			server := guarded(t, func(cfg *runtime.Config) { cfg.Lifetime = test.configured }, respondWith(200, "{}"), test.op)
+			r := request{path: test.path, key: newKey()}
+			server.send(r)
+			sleep(test.want + 4*time.Minute)
+			server.send(r).wantReplay(200, "{}")
+			sleep(2 * time.Minute)
+			server.send(r).want(200, "{}")
+		})
+	}
+}
+
+// net/http cancels a request's context when its body is cut off.
+func TestCutOffCommitIsUnknownOnlyAfterAnAttempt(t *testing.T) {
+	t.Parallel()
+	for _, isReadByMiddleware := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			server := newServer(t, respondWith(200, "{}"))
+			applied := newKey()
+			server.send(request{path: tablePath, key: applied})
+			next := server.http
+			if isReadByMiddleware {
+				next = runtime.Protect(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(400) }), server.guard, updateTable)
+				server.guard.DeclareEndpoints([]string{updateTable.Endpoint()})
+			}
+			ctx, cancel := context.WithCancel(t.Context())
+			cancel()
+			for key, want := range map[string]int{newKey(): 400, applied: 500} {
+				w, r := httptest.NewRecorder(), request{path: tablePath, key: key, ctx: ctx}.http()
+				r.Body = io.NopCloser(iotest.ErrReader(io.ErrUnexpectedEOF))
+				if next.ServeHTTP(w, r); w.Code != want {
+					t.Errorf("read by middleware = %t: got %d %s, want %d", isReadByMiddleware, w.Code, w.Body, want)
+				}
+				sleep(time.Second)
+			}
+			if got := server.events.count(runtime.EventUnknown); got != 1 {
+				t.Errorf("read by middleware = %t: got %d unknown outcomes, want 1", isReadByMiddleware, got)
+			}
+		})
+	}
+}
+
+// A router that decodes %2F may run another operation, or the same one on another object.
+func TestAuthorizeSeesWhatADecodingRouterRuns(t *testing.T) {
+	t.Parallel()
+	for name, want := range map[string][]string{
+		"a%2Fb":           {"dropNamespace a/b"},
+		"a%2ftables%2Ft":  {"dropTable a", "dropNamespace a/tables/t"},
+		"a%2F..%2Fsecret": {"dropNamespace secret", "dropNamespace a/../secret"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var got []string
+			server := guarded(t, func(cfg *runtime.Config) {
+				cfg.Authorize = func(_ context.Context, r *runtime.Request) error {
+					namespace, _, err := r.PathValue("namespace")
+					got = append(got, r.Operation.ID+" "+namespace)
+					return err
+				}
+			}, respondWith(204, ""), runtime.IcebergOperations()...)
+			server.send(request{method: http.MethodDelete, path: "/v1/arn%2Fbucket/namespaces/" + name})
+			if !slices.Equal(got, want) {
+				t.Errorf("%s: authorized %q, want %q", name, got, want)
+			}
+		})
+	}
+}
+
+func TestLookAlikePathsNeedBasePath(t *testing.T) {
+	t.Parallel()
+	star := &runtime.Operation{ID: "star", Method: http.MethodPost, Path: "/{owner}/{repo}"}
+	for base, requests := range map[string]map[string]string{
+		"":            nil,
+		"/":           {"/orders": "order", "/api/orders": "star"},
+		"/api":        {"/api/orders": "order", "/%61pi/orders": "order", "/x/../api/orders": "order", "/api/api/orders": "star"},
+		"/t/{tenant}": {"/t/7/orders": "order", "/t/7/ann/orders": "star"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			defer func() {
+				if text, _ := recover().(string); strings.Contains(text, "Config.BasePath") != (base == "") {
+					t.Errorf("base %q: panic = %q, want one only without a base path", base, text)
+				}
+			}()
+			var got string
+			server := guarded(t, func(cfg *runtime.Config) {
+				cfg.BasePath = base
+				cfg.Authorize = func(_ context.Context, r *runtime.Request) error { got = r.Operation.ID; return nil }
+			}, respondWith(204, ""), placeOrder, star)
+			for path, want := range requests {
+				if server.send(request{path: path}); got != want {
+					t.Errorf("base %q: %s was authorized as %s, want %s", base, path, got, want)
+				}
+			}
+		})
+	}
+}
