@@ -229,6 +229,15 @@ func (s *servedOperations) hasInner(e endpoint) bool {
 	return op.needsPrincipal() || s.implemented[op.Endpoint()]
 }
 
+// hasOnlyOtherVersion reports whether e's route has generated handlers, but neither one for e's own
+// operation nor a Middleware.
+func (s *servedOperations) hasOnlyOtherVersion(e endpoint) bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	isOwn := func(h *guardedHandler) bool { return isSameOperation(h.op, e.op) }
+	return !s.inMiddleware[e.route] && len(s.handlers[e.route]) > 0 && !slices.ContainsFunc(s.handlers[e.route], isOwn)
+}
+
 // isIn reports whether the application created a Middleware or an adapter's Protect for e.
 func (s *servedOperations) isIn(l entry.Layer, e endpoint) bool {
 	s.mu.RLock()

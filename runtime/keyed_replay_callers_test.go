@@ -62,6 +62,49 @@ func TestAuthenticationBehindTheGuardGetsNoReplay(t *testing.T) {
 	wantStatuses(t, withAuthorize, withoutBody, []string{"ann", "ann"}, 204, 500)
 }
 
+func TestPlaceholderPrincipalGetsNoReplay(t *testing.T) {
+	t.Parallel()
+	for user, want := range map[string]int{"ann": 500, "guest": 201} {
+		synctest.Test(t, func(t *testing.T) {
+			server := guarded(t, withAuthorize, func(w http.ResponseWriter, r *http.Request) error {
+				return respondWith(201, "{}")(w, r.WithContext(runtime.WithPrincipal(r.Context(), user)))
+			}, placeOrder)
+			inner := server.http
+			server.http = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				inner.ServeHTTP(w, r.WithContext(runtime.WithPrincipal(r.Context(), "guest")))
+			})
+			if first, retry := server.send(orderAs("ann")), server.send(orderAs("bob")); first.Code != 201 || retry.Code != want {
+				t.Errorf("authenticated as %s: got %d and %d, want 201 and %d", user, first.Code, retry.Code, want)
+			}
+		})
+	}
+}
+
+// Version 2's handler charges the customer, and then calls version 1's in-process.
+func TestCallToAnotherVersionRunsOnce(t *testing.T) {
+	t.Parallel()
+	for innerKey, want := range map[string]int{"": 201, "inner-1": 201, "order-1": 500} {
+		synctest.Test(t, func(t *testing.T) {
+			server := newServer(t, nil, func(*runtime.Config) {})
+			older := server.guard.Handler(new(*placeOrder), placeOrder.Path, respondWith(201, "{}"))
+			charges := 0
+			server.http = runtime.Middleware(server.guard, []*runtime.Operation{placeOrder})(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				charges++
+				call := r.Clone(r.Context())
+				if call.Header.Del(keyHeader); innerKey != "" {
+					call.Header.Set(keyHeader, innerKey)
+				}
+				older.ServeHTTP(w, call)
+			}))
+			for range 3 {
+				if got := server.send(orderAs("ann")); got.Code != want || charges != 1 {
+					t.Errorf("inner key %q: got %d %s after %d charges, want %d after one", innerKey, got.Code, got.Body, charges, want)
+				}
+			}
+		})
+	}
+}
+
 func TestReconcileAnswersOnlyTheFirstCaller(t *testing.T) {
 	t.Parallel()
 	reconciling := func(cfg *runtime.Config) {
@@ -306,5 +349,14 @@ func TestLookAlikePathsNeedBasePath(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestBasePathMustBeAPath(t *testing.T) {
+	t.Parallel()
+	for _, base := range []string{"api", "/t/:tenant", "/api/*", "https://shop.test/api"} {
+		if _, err := runtime.NewGuard(nil, runtime.Config{BasePath: base}); err == nil || !strings.Contains(err.Error(), "BasePath") {
+			t.Errorf("BasePath %q: error = %v, want one that names the field", base, err)
+		}
 	}
 }

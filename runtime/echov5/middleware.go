@@ -32,7 +32,7 @@ func serve(c *echo.Context, wrap func(http.Handler) http.Handler, next echo.Hand
 		c.SetRequest(entry.Restore(passed, c.Request()))
 	}
 	p := &middlewareCall{c: c, next: next, request: entry.Mark(c.Request(), c.Echo()), response: c.Response()}
-	p.chain = entry.Chain{Handler: p, Subrequests: subrequests, Router: c.Echo()}
+	p.chain = entry.Chain{Handler: p, Subrequests: subrequests, Router: c.Echo(), IsMounted: c.Get(entry.ErrorWriterName) != nil}
 	wrap(&p.chain).ServeHTTP(p.response, p.request)
 	if p.chain.Failure.IsPassedOn {
 		maps.Copy(p.response.Header(), p.header)

@@ -208,8 +208,8 @@ func TestMiddlewareFromAnotherPackage(t *testing.T) {
 					}
 
 					if older[0].KeyHeader == payOrder.KeyHeader { // Middleware would replay without this package's checks
-						for range 2 {
-							if got := send("POST /orders/1/pay", "pay-1"); !strings.Contains(got.Body.String(), "misconfigured") || runs != 0 {
+						for _, want := range []string{"misconfigured", `"code":500`} {
+							if got := send("POST /orders/1/pay", "pay-1"); !strings.Contains(got.Body.String(), want) || runs != 0 {
 								t.Errorf("got %d %s after %d runs, want a refusal", got.Code, got.Body, runs)
 							}
 						}
@@ -275,6 +275,31 @@ func TestKeyedRequestBehindAnotherVersionIsRefused(t *testing.T) {
 			}
 		}
 	})
+}
+
+// Version 1 has the application's own routes and relies on Protect, while version 2 is mounted.
+func TestProtectGuardsOwnVersionBesideAMountedOne(t *testing.T) {
+	t.Parallel()
+	guard, _ := newGuard(t)
+	runs := map[string]int{}
+	handler := func(w http.ResponseWriter, r *http.Request) error {
+		runs[r.URL.Path]++
+		w.WriteHeader(http.StatusCreated)
+		return nil
+	}
+	e := echo4.New()
+	e.Use(echo4.WrapMiddleware(signIn))
+	e.POST("/v1/orders/:id/pay", func(c echo4.Context) error { return handler(c.Response(), c.Request()) })
+	echov4.Mount(e, e.Group("/v2"), functions{payOrder: handler}.routes(guard))
+	echov4.Protect(e, guard, new(*payOrder))
+	for _, base := range []string{"/v1", "/v2"} {
+		for range 2 {
+			got := version{base: base}.send(e, "POST /orders/1/pay", "Authorization", "ann", "Idempotency-Key", "pay"+base)
+			if n := runs[base+"/orders/1/pay"]; got.Code != 201 || n != 1 {
+				t.Errorf("%s: got %d %s after %d runs, want 201 after one", base, got.Code, got.Body, n)
+			}
+		}
+	}
 }
 
 func TestFunctionDoesNotTakeOverAnOwnRoute(t *testing.T) {
