@@ -323,6 +323,28 @@ func TestAuthorizeSeesWhatADecodingRouterRuns(t *testing.T) {
 	}
 }
 
+func TestEncodedSlashDoesNotMoveTheBasePath(t *testing.T) {
+	t.Parallel()
+	upload := &runtime.Operation{ID: "upload", Method: http.MethodPost, Path: "/files/{id}"}
+	share := &runtime.Operation{ID: "share", Method: http.MethodPost, Path: "/files/{id}/share"}
+	for path, want := range map[string]string{
+		"/api/files/2024%2Forders":  "upload",
+		"/api/files/a%2Fshare":      "share upload",
+		"/api%2Fv1/files/a%2Fshare": "share upload",
+		"/api/files/..%2Forders":    "order upload",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var got []string
+			guarded(t, func(cfg *runtime.Config) {
+				cfg.Authorize = func(_ context.Context, r *runtime.Request) error { got = append(got, r.Operation.ID); return nil }
+			}, respondWith(204, ""), placeOrder, upload, share).send(request{path: path})
+			if strings.Join(got, " ") != want {
+				t.Errorf("%s: authorized %q, want %s", path, got, want)
+			}
+		})
+	}
+}
+
 func TestLookAlikePathsNeedBasePath(t *testing.T) {
 	t.Parallel()
 	star := &runtime.Operation{ID: "star", Method: http.MethodPost, Path: "/{owner}/{repo}"}

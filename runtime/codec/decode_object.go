@@ -30,9 +30,7 @@ func (d *decoder) readObject(s *linkedShape, t *gotype.Type, v reflect.Value) (s
 		}
 		if d.isRanking {
 			own += d.scoreProperty(s, i)
-			if _, ok := s.readOnly[string(name)]; ok {
-				readOnly = append(readOnly, string(name))
-			}
+			readOnly = s.appendIfReadOnly(readOnly, name)
 		}
 		switch {
 		case j >= 0:
@@ -57,7 +55,7 @@ func (d *decoder) readObject(s *linkedShape, t *gotype.Type, v reflect.Value) (s
 		size++
 	}
 	d.score.own = own
-	if d.isRanking && d.isResponse && len(readOnly) < len(s.readOnly) {
+	if len(readOnly) < len(s.readOnly) {
 		d.noteGaps(s, readOnly, size)
 	}
 	return size, d.checkRequired(s, present, t, v, decoded)

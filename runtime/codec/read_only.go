@@ -89,9 +89,19 @@ func (s *linkedShape) findGaps(text []byte) *gaps {
 	return nil
 }
 
+func (s *linkedShape) appendIfReadOnly(names []string, name []byte) []string {
+	if _, ok := s.readOnly[string(name)]; ok {
+		return append(names, string(name))
+	}
+	return names
+}
+
 // noteGaps adds the gaps of the object that was just read to the score. present has the object's
 // readOnly properties, and size is the number of all its properties.
 func (d *decoder) noteGaps(object *linkedShape, present []string, size int) {
+	if !d.isRanking || !d.isResponse {
+		return
+	}
 	var own []gap
 	for _, name := range slices.Sorted(maps.Keys(object.readOnly)) {
 		if !slices.Contains(present, name) {

@@ -119,17 +119,23 @@ func setWithFields[U any](holder *U, union *json.RawMessage, variant reflect.Val
 		}
 	}
 	if t.Additional != nil {
-		kept := reflect.MakeMap(t.Additional.Type.Go)
-		for name, entry := range v.Field(t.Additional.Index).Seq2() {
-			if previous[name.String()] == nil && properties[name.String()] == nil {
-				kept.SetMapIndex(name, entry)
-			}
-		}
-		v.Field(t.Additional.Index).Set(kept)
+		entries := v.Field(t.Additional.Index)
+		entries.Set(withoutProperties(entries, previous, properties))
 	}
 	*holder = changed
 	*union = text
 	return nil
+}
+
+// withoutProperties returns a copy of a map without the entries that either variant has.
+func withoutProperties(entries reflect.Value, previous, next map[string]json.RawMessage) reflect.Value {
+	kept := reflect.MakeMap(entries.Type())
+	for name, entry := range entries.Seq2() {
+		if previous[name.String()] == nil && next[name.String()] == nil {
+			kept.SetMapIndex(name, entry)
+		}
+	}
+	return kept
 }
 
 // setsProperty reports whether a variant declares and sets a property, whose JSON is text, as

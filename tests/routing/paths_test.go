@@ -68,7 +68,7 @@ func TestEncodedRequestsKeepTheirFunction(t *testing.T) {
 		{"echo", "/a%20b", "/a%20b"},
 		{"echo", "/é", "/%c3%a9"},
 	} {
-		s := setup{Router: test.router}.start(t, mustGenerate(t, "GET "+test.literal, "GET /{name}"))
+		s := (&setup{Router: test.router}).start(t, mustGenerate(t, "GET "+test.literal, "GET /{name}"))
 		if _, call := s.send("GET", test.path, ""); !strings.HasPrefix(call, "GET /{name}") {
 			t.Errorf("case %+v: GET called [%s], want GET /{name}", test, call)
 		}
@@ -110,7 +110,7 @@ func TestMiddlewareAgreesWithTheRouter(t *testing.T) {
 		{"/prefixes/{prefix}", "/prefixes", "/prefixes", "[]"},
 		{"/jobs/{id}", "/jobs/{prefix}/{id}:cancel", "/jobs/7:cancel", `["7"]`},
 	} {
-		s := setup{Router: "http", Middleware: true, Authorize: true}.start(t, mustGenerate(t, "POST "+test.other, "POST "+test.want))
+		s := (&setup{Router: "http", Middleware: true, Authorize: true}).start(t, mustGenerate(t, "POST "+test.other, "POST "+test.want))
 		if problem := s.check("POST", test.path, []string{"POST " + test.want + " " + test.values}); problem != "" {
 			t.Errorf("POST %s was routed incorrectly: %s", test.path, problem)
 		}

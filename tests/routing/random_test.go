@@ -189,8 +189,12 @@ func (s *server) check(method, path string, calls []string) (problem string) {
 	if w.Code != http.StatusNoContent || !slices.Contains(calls, call) {
 		return fmt.Sprintf("got %d %s and the call [%s], want %s", w.Code, w.Body, call, calls)
 	}
-	for _, endpoint := range s.authorized {
-		if strings.HasPrefix(endpoint, method) && !strings.HasPrefix(call, endpoint+" [") {
+	authorized := slices.DeleteFunc(slices.Clone(s.authorized), func(endpoint string) bool { return !strings.HasPrefix(endpoint, method) })
+	if len(authorized) > 1 && strings.Contains(path, "%2F") { // the first is what a decoding router would run
+		authorized = authorized[1:]
+	}
+	for _, endpoint := range authorized {
+		if !strings.HasPrefix(call, endpoint+" [") {
 			return fmt.Sprintf("authorized %s for the call [%s]", endpoint, call)
 		}
 	}

@@ -166,6 +166,8 @@ type setup struct {
 	Protect, Middleware, Authorize bool
 	// StripsFirst removes the base path before Protect, as a server with the stubs' handler does.
 	StripsFirst bool
+	// BasePath is Config.BasePath, which start sets if the guard asks for it.
+	BasePath string
 }
 
 func allSetups() (setups []setup) {
@@ -183,7 +185,7 @@ func allSetups() (setups []setup) {
 
 // mayMistake reports whether the guard has to identify a request for op by the end of its path, and
 // is known to fail at that. With Authorize, Echo's Protect doesn't leave this to the generated handlers.
-func (u setup) mayMistake(a api, op *runtime.Operation, path string) bool {
+func (u *setup) mayMistake(a api, op *runtime.Operation, path string) bool {
 	if guardsBySuffix := u.Middleware || u.Protect && u.Authorize && u.Router != "http"; !guardsBySuffix {
 		return false
 	}
@@ -191,7 +193,7 @@ func (u setup) mayMistake(a api, op *runtime.Operation, path string) bool {
 	if segments := strings.Split(path, "/"); hasPrefix(op) && len(slices.Compact(slices.Clone(segments))) < len(segments) {
 		return true // /v1/v1/things also looks like /v1/things under the base path /v1
 	}
-	seesBase := u.Base != "" && !u.StripsFirst
+	seesBase := u.Base != "" && !u.StripsFirst && u.BasePath == ""
 	return (seesBase || slices.ContainsFunc(a.operations, hasPrefix)) && a.mayMistake(op)
 }
 
@@ -213,10 +215,21 @@ func newGuard(t *testing.T, config runtime.Config) *runtime.Guard {
 // passOn stands in for authentication. Echo adds catch-all routes to a group with middleware.
 func passOn[H any](next H) H { return next }
 
-func (u setup) start(t *testing.T, a api) *server {
+func (u *setup) start(t *testing.T, a api) (s *server) {
 	t.Helper()
-	s := &server{base: u.Base}
-	var config runtime.Config
+	defer func() {
+		if cause := recover(); u.BasePath == "" && strings.Contains(fmt.Sprint(cause), "set Config.BasePath") {
+			u.BasePath = "/"
+			if u.Base != "" && !u.StripsFirst {
+				u.BasePath = u.Base
+			}
+			s = u.start(t, a)
+		} else if cause != nil {
+			panic(cause)
+		}
+	}()
+	s = &server{base: u.Base}
+	config := runtime.Config{BasePath: u.BasePath}
 	if u.Authorize {
 		config.Authorize = func(_ context.Context, r *runtime.Request) error {
 			s.authorized = append(s.authorized, r.Operation.Endpoint())
