@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"reflect"
+	"strings"
 	"testing"
 	"testing/synctest"
 
@@ -118,6 +119,23 @@ func TestReplayHookGetsTheHandlersPrincipal(t *testing.T) {
 		r := request{key: newKey(), user: "alice", ctx: ctx}
 		server.send(r).want(200, "{}")
 		server.send(r).wantReplay(200, "\"alice\"\n")
+	})
+}
+
+func TestReplayHookMayReturnAReader(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := newServer(t, func(w http.ResponseWriter, r *http.Request) error {
+			runtime.Summarize(r.Context(), []byte("summary"))
+			return respondWith(200, "{}")(w, r)
+		}, func(cfg *runtime.Config) {
+			cfg.Replay = func(context.Context, *runtime.Request, []byte) (any, error) {
+				return strings.NewReader(`{"id":7}`), nil
+			}
+		})
+		r := request{key: newKey()}
+		server.send(r).want(200, "{}")
+		server.send(r).wantReplay(200, `{"id":7}`+"\n")
 	})
 }
 

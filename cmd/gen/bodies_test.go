@@ -103,3 +103,24 @@ func TestOptionalReachesIntoAllOf(t *testing.T) {
 		t.Errorf("n is still required:\n%s", code)
 	}
 }
+
+// A version 1 snapshot has no summary, but a team's own types must send what they require.
+func TestOnlyIcebergsTypesKeepPropertiesAbsent(t *testing.T) {
+	t.Parallel()
+	const spec = `openapi: 3.1.0
+paths:
+  /v1/{prefix}/namespaces/{namespace}/tables/{table}:
+    get: {operationId: loadTable, responses: {200: {content: {application/json: {schema: {$ref: "#/components/schemas/Snapshot"}}}}}}
+  /v1/{prefix}/jobs:
+    get: {operationId: job, responses: {200: {content: {application/json: {schema: {$ref: "#/components/schemas/Job"}}}}}}
+components:
+  schemas:
+    Snapshot: {required: [summary], properties: {summary: {type: string}}}
+    Job: {required: [done], properties: {done: {type: boolean}}}
+`
+	code, _ := generateFrom(t, map[string]string{"api.yaml": spec})
+	const want = "`json:\"summary\"` AdditionalProperties map[string]json.RawMessage `json:\"-\" absent:\"kept\"`"
+	if !strings.Contains(code, want) || strings.Count(code, "absent:") != 1 {
+		t.Errorf("want the absent tag only on Snapshot:\n%s", code)
+	}
+}

@@ -105,3 +105,24 @@ func TestIcebergsKeys(t *testing.T) {
 		t.Errorf("with every mutation, the keys are %s, want %s", got, plain)
 	}
 }
+
+func TestSecretResponseHeadersAreNotStored(t *testing.T) {
+	t.Parallel()
+	const spec = `openapi: 3.1.0
+paths:
+  /cards:
+    post:
+      parameters: [{name: Idempotency-Key, in: header}]
+      responses: {204: {headers: {Card-Code: {schema: {type: string, format: password}}, Shop-Pass: {}, Tenant: {}}}}
+components:
+  securitySchemes:
+    pass: {type: apiKey, in: header, name: shop-pass}
+    tenant: {type: apiKey, in: query, name: tenant}
+`
+	for settings, want := range map[string]string{"#": `"Tenant"`, "stored-fields: [Card-Code, Shop-Pass]": `"Card-Code", "Shop-Pass", "Tenant"`} {
+		code, _ := generateFrom(t, map[string]string{"api.yaml": spec, "onceberg.yaml": settings})
+		if !strings.Contains(code, "Headers: []string{"+want+"}") {
+			t.Errorf("with %q, want the stored headers %s:\n%s", settings, want, code)
+		}
+	}
+}
