@@ -86,7 +86,8 @@ func (g *Guard) refuseAmbiguity(routes routeTable) {
 			continue
 		}
 		for _, short := range routes[i+1:] {
-			isAtRisk := g.cfg.Authorize != nil && short.op != configOperation || long.op.Idempotent || short.op.Idempotent
+			isAuthorized := g.cfg.Authorize != nil && short.op != configOperation
+			isAtRisk := isAuthorized || long.op.Idempotent || short.op.Idempotent
 			if isAtRisk && long.op.Method == short.op.Method && len(long.Tail) > len(short.Tail) && long.Captures(short.Suffix) {
 				panic(fmt.Sprintf(`runtime: under a base path, %s looks like %s; set Config.BasePath, to "/" if there is none`,
 					short.op.Endpoint(), long.op.Path))
@@ -242,7 +243,7 @@ func (s *servedOperations) hasOnlyOtherVersion(e endpoint) bool {
 func (s *servedOperations) isIn(l entry.Layer, e endpoint) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return l == entry.InMiddleware && s.inMiddleware[e.route] || l == entry.InRouter && s.inRouter[e.route]
+	return (l == entry.InMiddleware && s.inMiddleware[e.route]) || (l == entry.InRouter && s.inRouter[e.route])
 }
 
 // isLeftToMiddleware reports whether e has no function, and the application created a Middleware

@@ -65,7 +65,8 @@ func CheckRebinding(dir string, files []File, keepsHeader bool) error {
 		return nil
 	}
 	return fmt.Errorf("%w\nYour code would still compile, but use the wrong one. Keep the names with x-go-name, which may need go-names "+
-		"or x-onceberg-go-names (see %s), or update your code, delete %s and generate again", errorlist.Join(problems...), goNamesURL, filepath.Join(dir, "*.gen.go"))
+		"or x-onceberg-go-names (see %s), or update your code, delete %s and generate again",
+		errorlist.Join(problems...), goNamesURL, filepath.Join(dir, "*.gen.go"))
 }
 
 const goNamesURL = "https://github.com/onceberg/onceberg/blob/main/docs/generator/specs.md#go-names"

@@ -50,7 +50,7 @@ func keyHeadersOf(d *document.Document, operation document.Pointer) []string {
 			at, parameter := d.ResolveAt(list.Index(i))
 			name := parameter.Get("name").Str()
 			isLikely := likelyName.MatchString(name) && !settingName.MatchString(name)
-			if parameter.Get("in").Str() != "header" || !isLikely && !keyName.MatchString(name) {
+			if parameter.Get("in").Str() != "header" || (!isLikely && !keyName.MatchString(name)) {
 				continue
 			}
 			f := &flattener{doc: d, discriminated: declaredDiscriminator}

@@ -46,7 +46,10 @@ func (s score) beats(other score) bool {
 	if (s.gaps == nil) == (other.gaps == nil) {
 		return s.compare(other) < 0
 	}
-	return s.ignored < other.ignored || s.ignored == other.ignored && s.gaps == nil
+	if s.ignored != other.ignored {
+		return s.ignored < other.ignored
+	}
+	return s.gaps == nil
 }
 
 // scoreProperty adds the property whose value comes next to the score. index is its position in

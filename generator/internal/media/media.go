@@ -28,7 +28,8 @@ func IsJSON(mediaType string) bool {
 // HasKnownCharset reports whether a media type has no charset, or one in which handlers read forms.
 func HasKnownCharset(mediaType string) bool {
 	_, parameters, _ := mime.ParseMediaType(mediaType)
-	return slices.Contains([]string{"", "utf-8", "utf8", "us-ascii", "iso-8859-1", "latin1", "windows-1252"}, strings.ToLower(parameters["charset"]))
+	known := []string{"", "utf-8", "utf8", "us-ascii", "iso-8859-1", "latin1", "windows-1252"}
+	return slices.Contains(known, strings.ToLower(parameters["charset"]))
 }
 
 // IsUnofficialJSON reports whether mediaType is a legacy name for JSON. The input field for such a

@@ -11,7 +11,9 @@ import (
 // isRequestBody reports whether p points to an operation's request body or to a shared one.
 func isRequestBody(p document.Pointer) bool {
 	tokens := p.Tokens()
-	return len(tokens) == 4 && tokens[0] == "paths" && tokens[3] == "requestBody" || len(tokens) == 3 && tokens[1] == "requestBodies"
+	isInline := len(tokens) == 4 && tokens[0] == "paths" && tokens[3] == "requestBody"
+	isComponent := len(tokens) == 3 && tokens[1] == "requestBodies"
+	return isInline || isComponent
 }
 
 // simplifyBody normalizes the content of a request body. oapi-codegen recognizes forms only by their

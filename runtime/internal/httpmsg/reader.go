@@ -22,7 +22,7 @@ func ReadResult(ctx context.Context, result any, expectsJSON func() bool) (any, 
 	if untyped, _ := result.(*any); untyped != nil { // the result of a JSON response without a schema
 		reader, ok = (*untyped).(io.Reader)
 	}
-	if v := reflect.ValueOf(reader); !ok || v.Kind() == reflect.Pointer && v.IsNil() {
+	if v := reflect.ValueOf(reader); !ok || (v.Kind() == reflect.Pointer && v.IsNil()) {
 		return result, nil
 	}
 	wasClosedEarly := func() bool { return false }

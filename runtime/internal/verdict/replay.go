@@ -107,7 +107,7 @@ func OnReplay(f ReplayFacts) Verdict {
 	needsSuccess := f.DeletesAfterAnyError && isSuccess
 	hasDroppedObject := f.IsDelete && f.Status == http.StatusNoContent && f.Caller == FirstCaller
 	isObjectForbidden := f.Read == ReadDenied && isForbidden && f.ReadsObject
-	isTokenUnchecked := f.SkipsAuthentication || f.HandlerMayAuthenticate && f.Read == ReadUnsupported && f.HasData
+	isTokenUnchecked := f.SkipsAuthentication || (f.HandlerMayAuthenticate && f.Read == ReadUnsupported && f.HasData)
 
 	switch {
 	// This client would delete live files after any error. It sent the original commit, and the

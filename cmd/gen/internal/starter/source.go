@@ -19,7 +19,7 @@ func derivesFromIceberg(d *document.Document) bool {
 	for _, op := range d.Operations() {
 		hasCreateView = hasCreateView || op.Get("operationId").Str() == "createView"
 	}
-	return icebergspec.Matches(d) || hasCreateView && hasName(d, "raw", "TableMetadata") && hasName(d, "raw", "ViewMetadata")
+	return icebergspec.Matches(d) || (hasCreateView && hasName(d, "raw", "TableMetadata") && hasName(d, "raw", "ViewMetadata"))
 }
 
 // isOtherAPI reports whether text is the OpenAPI spec of an API other than Iceberg's.
