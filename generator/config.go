@@ -39,7 +39,7 @@ type Config struct {
 	Also []string `yaml:"also"`
 	// Except lists operations that ignore the key although the spec declares it.
 	Except []string `yaml:"except"`
-	// SecretFields lists additional response properties and headers that are never stored.
+	// SecretFields lists additional response properties and headers that are secret.
 	SecretFields []string `yaml:"secret-fields"`
 	// StoredFields lists names to store even though they look like secrets.
 	StoredFields []string `yaml:"stored-fields"`

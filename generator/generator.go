@@ -132,9 +132,9 @@ func analyze(spec []byte, c Settings, allowMissing bool) (*Analysis, error) {
 	if err := a.chooseHeader(); err != nil {
 		return nil, err
 	}
-	a.removeStaleEntries()
+	unknown := a.removeStaleEntries(allowMissing)
 	a.config.Rules = a.selectedRules()
-	missing := a.removeUnlistedOperations()
+	missing := errors.Join(unknown, a.removeUnlistedOperations())
 	if allowMissing {
 		missing = nil
 	}

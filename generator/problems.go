@@ -1,6 +1,7 @@
 package generator
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -14,7 +15,9 @@ import (
 
 // removeStaleEntries drops configuration entries that refer to something missing from the spec,
 // with a warning for each. They aren't errors, because a spec update may have removed the target.
-func (a *Analysis) removeStaleEntries() {
+// The exception is Config.Also, where a wrong name leaves an operation unguarded; it returns those
+// errors, unless allowMissing is true.
+func (a *Analysis) removeStaleEntries(allowMissing bool) (err error) {
 	var operations, schemas []string
 	for _, op := range a.Read.Operations() {
 		operations = append(operations, op.Get("operationId").Str())
@@ -23,10 +26,17 @@ func (a *Analysis) removeStaleEntries() {
 		schemas = append(schemas, name)
 	}
 	c := &a.config
-	c.Also = a.keepEntries("also", c.Also, requireName("also", "operation", append(operations, plan.AllMutations)))
+	checkAlso := requireName("also", "operation", append(operations, plan.AllMutations))
+	for _, id := range c.Also {
+		if problem := checkAlso(id); problem != nil && !allowMissing {
+			err = errors.Join(err, fmt.Errorf("%w, or remove it from %s", c.Source.NameInError(problem), c.Source.Where("also")))
+		}
+	}
+	c.Also = a.keepEntries("also", c.Also, checkAlso)
 	c.Except = a.keepEntries("except", c.Except, requireName("except", "operation", operations))
 	c.Raw = a.keepEntries("raw", c.Raw, requireName("raw", "schema", schemas))
 	c.Optional = a.keepEntries("optional", c.Optional, func(entry string) error { return repair.CheckOptional(a.Read, entry) })
+	return err
 }
 
 // keepEntries returns the distinct entries that pass check, and warns about the rest.

@@ -34,21 +34,12 @@ func TestOnlyAndRawApplyBeforeChecks(t *testing.T) {
 func TestStaleEntriesAreWarnings(t *testing.T) {
 	t.Parallel()
 	c := defaultConfig()
-	c.Also, c.Except, c.Raw, c.Optional = []string{"Send"}, []string{"getToken"}, []string{"B"}, []string{"A.b"}
+	c.Also = []string{"Send"}
+	expectErrors(t, specWith("A: {type: string}"), c, `also: the spec has no operation "Send"; change it to "send"`)
+	c.Also, c.Except, c.Raw, c.Optional = nil, []string{"getToken"}, []string{"B"}, []string{"A.b"}
 	expectCode(t, specWith("A: {type: string}"), c, "type A = string",
-		`also: the spec has no operation "Send"; change it to "send"`, `except: the spec has no operation "getToken"`,
+		`except: the spec has no operation "getToken"`,
 		`raw: the spec has no schema "B"`, `optional: "A.b" is not a required property`)
-}
-
-func TestReplayWithoutRequiredProperty(t *testing.T) {
-	t.Parallel()
-	spec := specWith("A: {items: {allOf: [{@B}], required: [token]}}", "B: {properties: {token: {type: string}, password: {type: string}}}")
-	c := defaultConfig()
-	expectCode(t, spec, c, `"/*/token"`)
-	c.Also = []string{"send"}
-	expectCode(t, spec, c, `"/*/token"`, "a replay omits /*/token, which the spec requires")
-	c.StoredFields = []string{"token"}
-	expectCode(t, spec, c, `"/*/password"`)
 }
 
 func TestPathWithQuery(t *testing.T) {
@@ -154,13 +145,13 @@ func TestErrorsInOtherFiles(t *testing.T) {
 		`a.yaml:4:11: $ref "#/none" refers to a missing`, "broken.yaml:2: invalid YAML", "is not a regular file", `a.yaml:7:11: "text" is not a valid type`)
 }
 
-func TestStoredFieldsAllowStoringNonJSONResponse(t *testing.T) {
+func TestSecretInNonJSONResponse(t *testing.T) {
 	t.Parallel()
 	const spec = `openapi: 3.1.0
 paths: {/a: {post: {operationId: send, responses: {200: {description: d, content: {application/xml: {schema: {properties: {token: {}}}}}}}}}}`
 	c := defaultConfig()
 	c.Also = []string{"send"}
-	expectCode(t, spec, c, `"/token"`, "the response in application/xml is not stored, so its retry gets a 500")
+	expectCode(t, spec, c, `"/token"`)
 	c.StoredFields = []string{"token"}
 	expectCode(t, spec, c, `StoredFields: []string{"token"}, }`)
 }

@@ -125,11 +125,15 @@ var typeNames = map[int]string{
 }
 
 // WriteError writes err as an Iceberg error response and logs it to the logger set by WithLogger,
-// or to slog.Default. It is meant for middleware and routers; handlers return their errors instead.
+// or to slog.Default. It is meant for middleware, routers and handlers that can't return an error.
+// Behind the guard, it honors Error.NotApplied.
 // Inside the generated Register and Handler, it applies Config.ErrorBody.
 func WriteError(w http.ResponseWriter, r *http.Request, err error) {
 	state := cmp.Or(requestStateOf(r.Context()), newState(nil))
 	e := toError(err)
+	if state.op != nil && e.NotApplied {
+		RecordError(r.Context(), err)
+	}
 	if _, isLogged := errors.AsType[loggedCause](e.Cause); !isLogged {
 		logError(r, loggerOf(r.Context()), errorLevel(r.Context(), e), state, e)
 	}

@@ -234,3 +234,20 @@ func TestPanicIsLoggedWithItsStack(t *testing.T) {
 		}
 	})
 }
+
+func TestWriteErrorReportsNotApplied(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server, op := newServer(t, nil), newSignUp()
+		server.http = runtime.Middleware(server.guard, []*runtime.Operation{op})(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if server.runs.Add(1) == 1 {
+				runtime.WriteError(w, r, &runtime.Error{Status: 500, Message: "Rolled back", NotApplied: true})
+			} else {
+				w.WriteHeader(204)
+			}
+		}))
+		r := request{path: op.Path, key: newKey()}
+		server.send(r)
+		server.send(r).want(204, "")
+	})
+}

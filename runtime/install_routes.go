@@ -25,10 +25,14 @@ type endpoint struct {
 	route string
 	// responses is nil without a guard.
 	responses *outcome.Policy
+	// isIceberg is true for Iceberg's own operations, as opposed to a team's additions and other APIs.
+	isIceberg bool
 }
 
 func newEndpoint(op *Operation) endpoint {
 	standard := iceberg.Identify(op.ID, op.Method, op.Path)
+	recognized, _, _ := iceberg.Recognize(op.Method, op.Path)
+	isIceberg := standard.IsKnown() || (op.CheckKey == nil && recognized.IsKnown() && recognized.Effect != iceberg.NoChange)
 	if op.Rule != nil {
 		// An invalid rule resolves to an opaque one, so the error can be ignored.
 		declared, _ := iceberg.Declared(*op.Rule).Resolve(op.Method, op.Path, op.Status)
@@ -38,7 +42,7 @@ func newEndpoint(op *Operation) endpoint {
 	if standard.Effect == iceberg.NoChange { // no subrequest can verify such a request
 		standard.Rule = iceberg.Rule{}
 	}
-	return endpoint{op, &standard, op.routeWithoutNames(), policyOf(op)}
+	return endpoint{op, &standard, op.routeWithoutNames(), policyOf(op), isIceberg}
 }
 
 // rule returns the operation's rule, or nil if the guard doesn't know how to load its object. The

@@ -47,3 +47,39 @@ func BenchmarkGuard(b *testing.B) {
 		})
 	}
 }
+
+// BenchmarkSecrets measures a new key on another API, without secrets, with a sealed response, and
+// with a password in the request.
+func BenchmarkSecrets(b *testing.B) {
+	for _, kind := range []string{"plain", "sealed", "password"} {
+		b.Run(kind, func(b *testing.B) {
+			op := newSignUp()
+			if kind != "sealed" {
+				op.Secrets = nil
+			}
+			if kind == "password" {
+				op.Passwords = []string{"password"}
+			}
+			records, err := memory.New(memory.Options{MaxEntries: 1 << 30, MaxBytes: 1 << 40})
+			if err != nil {
+				b.Fatal(err)
+			}
+			guard, err := runtime.NewGuard(records, runtime.Config{})
+			if err != nil {
+				b.Fatal(err)
+			}
+			defer guard.Close(b.Context())
+			handler := runtime.Middleware(guard, []*runtime.Operation{op})(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+				io.WriteString(w, tokenResponse)
+			}))
+			r := request{path: op.Path, header: http.Header{"Authorization": {"Bearer a"}}, ctx: runtime.WithPrincipal(b.Context(), "ann")}
+			for b.Loop() {
+				r.key = uuid.Must(uuid.NewV7()).String()
+				w := httptest.NewRecorder()
+				if handler.ServeHTTP(w, r.http()); w.Code != http.StatusOK {
+					b.Fatalf("request returned %d %s, want 200", w.Code, w.Body)
+				}
+			}
+		})
+	}
+}

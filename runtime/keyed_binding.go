@@ -61,7 +61,7 @@ func parseKey(header string, values []string, anyVersion bool) (string, error) {
 
 // newBinding reads the body and returns the hashes that identify the request, its principal and its
 // tenant.
-func (k *keyedRequest) newBinding() (store.Binding, error) {
+func (k *keyedRequest) newBinding(key string) (_ store.Binding, err error) {
 	if _, err := k.state.readBody(k.r); err != nil {
 		return store.Binding{}, err
 	}
@@ -72,12 +72,31 @@ func (k *keyedRequest) newBinding() (store.Binding, error) {
 	}
 	request := k.boundRequest()
 	bound := request.Binding()
+	if op := k.state.op; len(op.Passwords) > 0 || op.hasSecretPath() {
+		if bound, err = request.Conceal(bound, key, len(op.Passwords) > 0); err != nil {
+			return store.Binding{}, err
+		}
+	}
 	tenantHeaders := k.g.cfg.TenantHeaders
 	if k.state.op.declaresHost() {
 		tenantHeaders = append(slices.Clip(tenantHeaders), "Host")
 	}
 	bound.Operation += binding.Tenant(k.entryRequest(), tenantHeaders)
 	return bound, nil
+}
+
+// hasSecretPath reports whether a path parameter is a password or token.
+func (op *Operation) hasSecretPath() bool {
+	isInPath := func(name string) bool { return strings.Contains(op.Path, "{"+name+"}") }
+	return slices.ContainsFunc(op.Passwords, isInPath) || slices.ContainsFunc(op.RequestTokens, isInPath)
+}
+
+// routeToLog returns r's method and path, or the path template if the path has a secret.
+func (op *Operation) routeToLog(r *http.Request) string {
+	if op.hasSecretPath() {
+		return r.Method + " " + op.Path
+	}
+	return logText(r.Method + " " + r.URL.EscapedPath())
 }
 
 func (op *Operation) declaresHost() bool {

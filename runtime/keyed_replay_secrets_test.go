@@ -214,7 +214,7 @@ func TestStoredFields(t *testing.T) {
 		const kept = `"files":{"s3.token":"a"},"upload":"https://w/a?sig=x"}`
 		server := newServer(t, func(w http.ResponseWriter, r *http.Request) error {
 			w.Header().Set("Location", "https://w/a?sig=x")
-			return respondWith(200, `{"download":"https://w/a?sig=x",`+kept)(w, r)
+			return respondWith(200, "{"+kept)(w, r)
 		})
 		op := &runtime.Operation{
 			ID: "share", Method: http.MethodPost, Path: "/share", Idempotent: true, KeyHeader: keyHeader,
@@ -223,6 +223,9 @@ func TestStoredFields(t *testing.T) {
 		server.http = server.guard.Handler(op, op.Path, server.handle)
 		r := request{path: op.Path, key: newKey()}
 		server.send(r)
+		if kind := server.record(r.key).Outcome.Kind; kind != store.KindBody {
+			t.Errorf("outcome kind = %q, want %q", kind, store.KindBody)
+		}
 		if location := server.send(r).wantReplay(200, "{"+kept).Header().Get("Location"); location != "https://w/a?sig=x" {
 			t.Errorf("replay's Location = %q, want https://w/a?sig=x", location)
 		}

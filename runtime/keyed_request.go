@@ -34,6 +34,9 @@ type keyedRequest struct {
 	// binding instead.
 	binding store.Binding
 	history recovery.History
+	// preset holds the response headers that middleware set ahead of the guard, if the response may
+	// be sealed. The writer no longer has them once the outer layer finishes the request.
+	preset http.Header
 
 	isBehindOtherVersion bool // another package's Middleware is serving the request
 
@@ -79,13 +82,16 @@ func (k *keyedRequest) serveKeyed() error {
 	if done, err := k.checkLargeRequest(); done {
 		return err
 	}
-	if k.binding, err = k.newBinding(); err != nil {
+	if k.binding, err = k.newBinding(key); err != nil {
 		return g.overrideRejection(r, state.op, withReason("unreadable-request", err))
 	}
 	claim := store.Claim{Key: key, Binding: k.binding, Lease: g.cfg.Lease, Retain: k.lifetime() + g.cfg.Grace, NoTakeover: true}
 	k.key = g.keys.New(claim, requestLog{g.cfg.Logger, state})
 	k.key.Claim.Retry = k.keyAge() > retryAge
 	k.history.Key = key
+	if !state.isIceberg && len(k.w.Header()) > 0 {
+		k.preset = k.w.Header().Clone()
+	}
 	if state.op.needsPrincipal() && Principal(k.r.Context()) == "" {
 		k.history.NoteCaller(k.caller.Credentials())
 	}

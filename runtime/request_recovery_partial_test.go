@@ -50,18 +50,45 @@ func TestDerivedCreateIsNeverRerun(t *testing.T) {
 func TestDerivedRuleReplaysWithoutItsLoad(t *testing.T) {
 	t.Parallel()
 	large := strings.Replace(indexBody, `"u"`, `"u","text":"`+strings.Repeat("x", 40<<10)+`"`, 1)
-	for name, test := range map[string]struct{ body, replay string }{
-		"a token":           {strings.Replace(indexBody, "{", `{"token":"x",`, 1), indexBody},
-		"a secret property": {strings.Replace(indexBody, `"u"`, `"u","s3.secret-access-key":"x"`, 1), indexBody},
-		"large metadata":    {large, large},
+	synctest.Test(t, func(t *testing.T) {
+		server := newIndexServer(t, respondWith(200, large), nil)
+		r := request{path: indexesPath, key: newKey()}
+		server.send(r).want(200, large)
+		server.send(r).wantReplay(200, large)
+	})
+}
+
+func TestAdditionToIcebergNeverGetsPartialSuccess(t *testing.T) {
+	t.Parallel()
+	with := func(fields string) string { return strings.TrimSuffix(indexBody, "}") + "," + fields + "}" }
+	const config = `"config":{"s3.session-token":"hidden"}`
+	property := strings.Replace(indexBody, `"u"`, `"u","s3.secret-access-key":"hidden"`, 1)
+	for name, test := range map[string]struct{ body, load, replay string }{ // "" is no load, or an error
+		"load has a new token":      {with(`"token":"hidden"`), with(`"token":"new"`), with(`"token":"new"`)},
+		"load has no token":         {with(`"token":"hidden"`), indexBody, ""},
+		"load has one of two":       {with(config + `,"token":"hidden"`), with(config), ""},
+		"token without a load":      {with(`"token":"hidden"`), "", ""},
+		"property without a load":   {property, "", ""},
+		"load has the property":     {property, property, property},
+		"no object that could load": {`{"token":"hidden"}`, indexBody, `{"token":"hidden"}`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				server := newIndexServer(t, respondWith(200, test.body), nil)
-				r := request{path: indexesPath, key: newKey()}
+				var load http.HandlerFunc
+				if test.load != "" {
+					load = func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, test.load) }
+				}
+				server := newIndexServer(t, respondWith(200, test.body), load)
+				r := request{path: indexesPath, key: newKey(), header: bearer("a"), ctx: runtime.WithPrincipal(t.Context(), "ann")}
 				server.send(r).want(200, test.body)
-				server.send(r).wantReplay(200, test.replay)
+				server.wantNoSecretIn(r.key)
+				if got := server.send(r); test.replay == "" {
+					got.wantError(500, "InternalServerException")
+				} else {
+					got.wantReplay(200, test.replay)
+				}
+				server.wantRuns(1)
 			})
 		})
 	}

@@ -15,7 +15,8 @@ type Binding struct {
 	Operation string
 	// Principal is the SHA-256 of the principal's name.
 	Principal Hash
-	// Request is the SHA-256 of the operation, path values, query and body.
+	// Request is the SHA-256 of the operation, path values, query and body. For a request with
+	// secrets, it is a salted hash of that.
 	Request Hash
 }
 
@@ -77,11 +78,13 @@ const (
 	// is empty. The guard replays such a record only if it can reproduce the response without
 	// changing the catalog again.
 	KindOmitted Kind = "omitted"
+	// KindSealed is a response with secrets, which the guard has encrypted.
+	KindSealed Kind = "sealed"
 )
 
 // Valid reports whether k is a known kind.
 func (k Kind) Valid() bool {
-	return k == KindBody || k == KindZstd || k == KindSummary || k == KindOmitted
+	return k == KindBody || k == KindZstd || k == KindSummary || k == KindOmitted || k == KindSealed
 }
 
 // Record is a copy of a stored record.

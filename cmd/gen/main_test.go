@@ -269,7 +269,7 @@ func TestBriefDiff(t *testing.T) {
 	}
 }
 
-func TestDiffNamesUnstoredFields(t *testing.T) {
+func TestDiffNamesSealedOperations(t *testing.T) {
 	t.Parallel()
 	const (
 		key      = "{name: Idempotency-Key, in: header, schema: {type: string}}"
@@ -290,6 +290,7 @@ func TestDiffNamesUnstoredFields(t *testing.T) {
 		"new with a key":       {without, with(key, lease), "", "/lease-token"},
 		"gains a key":          {with("", lease), with(key, lease), "", "/lease-token"},
 		"gains a required key": {with("", lease), with(requiredKey, lease), "", "/lease-token"},
+		"gains a secret":       {with(key, "type: string"), with(key, lease), "", "/lease-token"},
 		"new under also":       {without, with("", lease), "--also=allocateIds", "/lease-token"},
 		"nested":               {without, with(key, "type: array, items: {"+lease+"}"), "", "/*/lease-token"},
 		"the whole body":       {without, with(key, "type: string, format: password"), "", "the response body"},
@@ -315,11 +316,11 @@ func TestDiffNamesUnstoredFields(t *testing.T) {
 			}
 			want := ""
 			if c.want != "" {
-				want = "allocateIds doesn't store: " + c.want
+				want = "allocateIds is sealed, so set Config.SealKey: " + c.want
 			}
 			for _, brief := range []string{"--brief=false", "--brief"} {
 				r := gen(c.new, append([]string{"diff", brief, old, "-"}, strings.Fields(c.flags)...)...)
-				got := regexp.MustCompile(".*doesn't store.*").FindString(r.stdout)
+				got := regexp.MustCompile(".*is sealed.*").FindString(r.stdout)
 				if r.code != exitOK || got != want {
 					t.Errorf("gen diff %s = %+v, want the line %q", brief, r, want)
 				}

@@ -13,7 +13,7 @@ func newReportCommand(c *config) *cobra.Command {
 		Short: "List operations, their retry behavior, and spec repairs",
 		Long: "report describes each operation that accepts a key: how each mode handles a retry after\n" +
 			"a failure, how the caller's permissions are checked, which statuses are stored, and\n" +
-			"which response fields are never stored. It also lists the remaining operations and the\n" +
+			"which response fields are secret. It also lists the remaining operations and the\n" +
 			"repairs that gen made to the spec, and prints every warning for every place.",
 		Example: "  gen report\n" +
 			"  gen report --spec openapi.yaml --format json | jq '.operations[] | select(.idempotent)'",

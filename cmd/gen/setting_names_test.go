@@ -26,7 +26,6 @@ func TestHeavyMessagesNameFlagOrKey(t *testing.T) {
 	mixed := keyed + "    put: {operationId: b, responses: {}}\n"
 	colliding := spec(key+", {name: a_b, in: query, schema: {}}, {name: aB, in: query, schema: {}}", "")
 	extended := spec(key, response("200", "{properties: {b: {type: string, x-go-name: C}}}"))
-	secret := spec(key, response("200", "{required: [password], properties: {password: {type: string}}}"))
 	text, err := os.ReadFile(icebergSpec)
 	if err != nil {
 		t.Fatal(err)
@@ -60,7 +59,6 @@ func TestHeavyMessagesNameFlagOrKey(t *testing.T) {
 		{analysing, keyed, "rules", "{a: {effect: none}}", "operation under --except", "operation under except"},
 		{analysing + " diff", colliding, "", "", "and set --go-names\n", `and set "go-names: true" in FILE`},
 		{analysing + " diff", extended, "", "", "set --router none", `set "router: none" in FILE`},
-		{analysing + " diff", secret, "", "", "under --stored-fields", "under stored-fields in FILE\n"},
 		{"report diff", iceberg, "only", "[a]", "under --rules\n", "under rules in FILE\n"},
 		{"generate report", unkeyed, "", "", "under --also, or set --header to", "under also in FILE, or set header in FILE to"},
 		{"generate report", mixed, "", "", "under --also to add the key, or under --except to", "under also in FILE to add the key, or under except in FILE to"},

@@ -212,49 +212,6 @@ func TestRawSchemaWarningEndsWithItsFix(t *testing.T) {
 	expectWarning(t, reportOn(jobs, "--raw=Job"), "", "")
 }
 
-func TestOmittedConfigWarning(t *testing.T) {
-	t.Parallel()
-	const tuning = "{properties: {workers: {type: integer}}}"
-	for name, c := range map[string]struct{ properties, field, want string }{
-		"object":    {"config: " + tuning, "config", "replays of addJob, putJob omit /config, which"},
-		"free-form": {"Config: {type: object}", "Config", "omit /Config,"},
-		"list":      {"configs: {items: " + tuning + "}", "configs", "omit /configs,"},
-		"nested":    {"steps: {items: {properties: {config: " + tuning + "}}}", "config", "omit /steps/*/config,"},
-		"recursive": {"config: " + tuning + ", next: {$ref: '#/components/schemas/Job'}", "config", "omit /config, /next/config,"},
-		"map":       {"config: {additionalProperties: {type: string}}", "config", ""},
-		"password":  {"password: {type: string}", "password", ""},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			jobs := jobsSpec("{properties: {" + c.properties + "}}")
-			fix := ""
-			if c.want != "" {
-				fix = "list " + c.field + " under --stored-fields if it never does, or under --secret-fields to keep omitting it"
-			}
-			plain := reportOn(jobs)
-			expectWarning(t, plain, c.want, fix)
-
-			secret := reportOn(jobs, "--secret-fields", c.field)
-			expectWarning(t, secret, "", "")
-			if secret.stdout != plain.stdout || !strings.Contains(plain.stdout, "\n  secrets ") {
-				t.Errorf("want the same secrets with and without the setting:\n%s\n%s", plain.stdout, secret.stdout)
-			}
-			stored := reportOn(jobs, "--stored-fields", c.field)
-			expectWarning(t, stored, "", "")
-			if strings.Contains(stored.stdout, "\n  secrets ") {
-				t.Errorf("%s is still a secret:\n%s", c.field, stored.stdout)
-			}
-		})
-	}
-}
-
-func TestSharedRequiredSecretGetsOneWarning(t *testing.T) {
-	t.Parallel()
-	jobs := jobsSpec("{required: [token], properties: {token: {type: string}}}")
-	expectWarning(t, reportOn(jobs), "replays of addJob, putJob omit /token, which the spec requires", "under --stored-fields")
-	expectWarning(t, reportOn(jobs, "--stored-fields=token"), "", "")
-}
-
 func TestHeavyUnadvertisedKeysWarning(t *testing.T) {
 	t.Parallel()
 	older := strings.Replace(string(spec.Document()), " idempotency-key-lifetime:", " unrelated:", 1)

@@ -124,12 +124,12 @@ func Build(original, repaired *document.Document, opts Options) (*Plan, error) {
 		}
 	}
 	if len(problems) == 0 { // otherwise the plan lacks operations
-		problems = append(problems, b.checkAlsoAndExcept(p), b.checkSecretFields(), b.checkHeaderOptions(), b.setRules(p))
+		errRules := b.setRules(p) // it indexes the errors' schemas for checkSecretFields
+		problems = append(problems, b.checkAlsoAndExcept(p), b.checkSecretFields(), b.checkHeaderOptions(), errRules)
 	}
 	if err := errorlist.Join(append(problems, document.Join(RouteProblems(repaired)))...); err != nil {
 		return nil, err
 	}
-	b.warnAboutReplays(p)
 	b.warnAboutUnadvertisedKeys(p)
 	b.setKeyRules(p)
 	b.planRoutes(p)

@@ -123,7 +123,11 @@ func TestStatuses(t *testing.T) {
 		if diff := cmp.Diff([]string{"2XX", "409"}, op.FinalStatuses); diff != "" {
 			t.Errorf("FinalStatuses mismatch (-want +got):\n%s", diff)
 		}
-		if op.StateUnknown != unknown {
+		if op.StateUnknown {
+			t.Errorf("extra response %q: StateUnknown is true outside Iceberg's spec", extra)
+		}
+		catalog := post(strings.TrimSuffix(responses, "}")+extra+"}") + "\ncomponents: {schemas: {IcebergErrorResponse: {type: object}}}\n"
+		if op = mustBuild(t, catalog, plan.Options{}).Operations[0]; op.StateUnknown != unknown {
 			t.Errorf("extra response %q: StateUnknown = %t, want %t", extra, op.StateUnknown, unknown)
 		}
 	}
@@ -191,10 +195,10 @@ components:
 		got[s.Pointer] = s.Entries
 	}
 	want := map[string]bool{
-		"/config": true, "/list/*/token": false, "/map/*/token": false, "/either/token": false, "/PIN": false,
+		"/list/*/token": false, "/map/*/token": false, "/either/token": false, "/PIN": false,
 		"/storage-credentials": false, "/a~1b/password": false, "/base/secret": false, "/token": false,
 		"/names/accessToken": false, "/names/apiKey": false, "/names/private_key": false, "/names/cardToken": false,
-		"/names/authorization_code": false, "/names/APIKeys": false, "/names/config": false,
+		"/names/authorization_code": false, "/names/APIKeys": false,
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("Secrets mismatch (-want +got):\n%s", diff)

@@ -121,8 +121,11 @@ func (b *builder) setRule(op *Operation, rule Rule) {
 	if slices.Contains([]string{iceberg.Commit.String(), iceberg.Replace.String(), iceberg.Update.String()}, rule.Effect) {
 		op.StateUnknown = true
 	}
+	op.SecretHeaders = b.secretHeaders(op)
 	if rule.Source != sourceIceberg {
 		op.StoredFields = b.opts.StoredFields
+		op.ErrorSecrets = b.findErrorSecrets(op)
+		b.setRequestSecrets(op)
 	}
 }
 

@@ -21,19 +21,38 @@ const (
 	maxCoarseVisits = 200
 )
 
-// UpdateSecrets recomputes each operation's Secrets with opts.SecretFields and opts.StoredFields,
+// UpdateSecrets recomputes each operation's secret fields with opts.SecretFields and opts.StoredFields,
 // and changes nothing else. Unlike [Build], it ignores names that the original spec lacks.
 func (p *Plan) UpdateSecrets(original, repaired *document.Document, opts Options) {
 	b := &builder{read: original, doc: repaired, opts: opts, index: newSecretIndex(original, opts)}
 	for i, op := range p.Operations {
-		p.Operations[i].Secrets = b.findSecrets(operationPointer(op))
+		op.Secrets = b.findSecrets(operationPointer(op))
+		if op.Idempotent && op.Rule.Source != sourceIceberg {
+			op.ErrorSecrets = b.findErrorSecrets(&op)
+		}
+		p.Operations[i] = op
 	}
 }
 
-// findSecrets returns the secret fields in an operation's success responses. If there are too many,
-// it returns their enclosing objects instead, at the deepest level that stays within the limit.
+// findSecrets returns the secret fields of an operation's successes and redirects.
 func (b *builder) findSecrets(op document.Pointer) []Secret {
-	schemas := slices.Concat(b.successSchemas(op), b.otherStoredSchemas(op))
+	return b.secretsIn(b.responseSchemas(op, func(status string) bool {
+		isDefaultSuccess := status == "default" && !b.doc.Lookup(op.To("responses", status)).IsErrorResponse()
+		return strings.HasPrefix(status, "2") || strings.HasPrefix(status, "3") || isDefaultSuccess
+	}))
+}
+
+// findErrorSecrets returns the secret fields that only op's stored errors declare.
+func (b *builder) findErrorSecrets(op *Operation) []Secret {
+	found := b.secretsIn(b.responseSchemas(operationPointer(*op), func(status string) bool {
+		return (status == "default" || strings.HasPrefix(status, "4")) && !slices.Contains(op.ReleasedStatuses, status)
+	}))
+	return slices.DeleteFunc(found, func(s Secret) bool { return slices.Contains(op.Secrets, s) })
+}
+
+// secretsIn returns the secret fields of schemas. If there are too many, it returns their enclosing
+// objects instead, at the deepest level that stays within the limit.
+func (b *builder) secretsIn(schemas []*document.Node) []Secret {
 	found, ok := b.index.search(schemas, 0, maxVisits)
 	if ok {
 		return found
@@ -47,7 +66,6 @@ func (b *builder) findSecrets(op document.Pointer) []Secret {
 		}
 		found = finer
 	}
-	b.index.coarseLevels[op] = level
 	return found
 }
 
@@ -68,17 +86,14 @@ func (x *secretIndex) unnamedSecrets(schema *document.Node) []Secret {
 	return []Secret{{Pointer: pointer}}
 }
 
-// otherStoredSchemas returns the schemas of an operation's non-JSON successes and redirects. The
-// guard can't strip secrets from a form or XML, so it doesn't store such a body if its schema
-// contains one.
-func (b *builder) otherStoredSchemas(op document.Pointer) []*document.Node {
-	var schemas []*document.Node
+// responseSchemas returns the schemas of an operation's responses whose status is wanted.
+func (b *builder) responseSchemas(op document.Pointer, isWanted func(status string) bool) (schemas []*document.Node) {
 	for status, response := range b.read.Lookup(op.To("responses")).Members() {
-		for mediaType, media := range b.read.Resolve(response).Get("content").Members() {
-			isStored := strings.HasPrefix(status, "2") || strings.HasPrefix(status, "3")
-			if isStored && !IsJSON(mediaType) {
-				schemas = append(schemas, b.read.Resolve(media.Get("schema")))
-			}
+		if !isWanted(status) {
+			continue
+		}
+		for _, content := range b.read.Resolve(response).Get("content").Members() {
+			schemas = append(schemas, b.read.Resolve(content.Get("schema")))
 		}
 	}
 	return schemas
@@ -149,7 +164,7 @@ func (s *secretSearch) visit(at document.Pointer, schema *document.Node, outer [
 func (s *secretSearch) addProperties(at document.Pointer, schema *document.Node) {
 	for name, property := range schema.Get("properties").Members() {
 		switch {
-		case !s.isSecretProperty(name, property):
+		case !s.isSecretProperty(schema, name, property):
 		case s.credentials[schema]: // every setting in a credential is secret, whatever its name
 			s.found = append(s.found, Secret{Pointer: string(at.To(name))})
 		default:
@@ -185,11 +200,11 @@ func (x *secretIndex) partsWithSecrets(schema *document.Node) []secretPart {
 }
 
 // secretsOf returns the secret parts of a field with a secret name, which is usually the whole
-// field. In a map of settings such as config, however, only some entries are secret and clients
-// need the rest. If all of the field's properties are such maps, it returns each of them.
+// field. In Iceberg's maps of settings, such as config, however, only some entries are secret and
+// clients need the rest. If all of the field's properties are such maps, it returns each of them.
 func (s *secretSearch) secretsOf(at document.Pointer, schema *document.Node) []Secret {
 	schema = s.spec.Resolve(schema)
-	if !strings.Contains(strings.ToLower(at.Last()), "config") {
+	if !s.isIceberg || !strings.Contains(strings.ToLower(at.Last()), "config") {
 		return []Secret{{Pointer: string(at)}}
 	}
 	if isMap(schema) {

@@ -10,17 +10,21 @@ import (
 	"unicode"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/internal/codegen/icebergspec"
 )
 
 // A response property is secret if its name, reduced to lowercase letters, matches secretName or
-// credentialName but not harmlessName. In Iceberg's spec, "config" holds settings that include
+// credentialName but not harmlessName. In Iceberg's spec, configName holds settings that include
 // credentials, whereas "encryption-keys" holds no secrets.
 var (
-	secretName = regexp.MustCompile(`(^(remotesigning)?config|token|secret|password|passwd|passphrase|passcode|jwt|cvc|cvv|` +
+	secretName = regexp.MustCompile(`(token|secret|password|passwd|passphrase|passcode|jwt|cvc|cvv|` +
 		`(access|account|api|private|secret|session|shared|signing)key|auth(orization)?code)s?$|encryptionkey$`)
 	// credentialName also matches the names of component schemas, such as StorageCredential.
 	credentialName = regexp.MustCompile(`(credential|(signed|sas)(url|uri|link))s?$`)
-	harmlessName   = regexp.MustCompile(`(page|next|continuation|sync)token$|(un|as)signed(url|uri|link)s?$`)
+	configName     = regexp.MustCompile(`^(remotesigning)?configs?$`)
+	// codeName matches the secrets that may be numbers.
+	codeName     = regexp.MustCompile(`(cvc|cvv|code)s?$`)
+	harmlessName = regexp.MustCompile(`(page|next|continuation|sync)token$|(un|as)signed(url|uri|link)s?$`)
 )
 
 // isSecretName reports whether a response property or header with this name must not be stored.
@@ -31,7 +35,7 @@ func (x *secretIndex) isSecretName(name string) bool {
 
 	isSecret := containsFold(x.opts.SecretFields, name)
 	if !isSecret && !containsFold(x.opts.StoredFields, name) {
-		isSecret = looksSecret(name)
+		isSecret = looksSecret(name) || (x.isIceberg && configName.MatchString(lettersOf(name)))
 	}
 	x.secretNames[name] = isSecret
 	return isSecret
@@ -46,12 +50,41 @@ func looksSecret(name string) bool {
 	return isCredentialName(name)
 }
 
-// isSecretProperty reports whether a response property's name or schema marks it as a secret.
-func (x *secretIndex) isSecretProperty(name string, schema *document.Node) bool {
+// isSecretProperty reports whether a property's name or schema marks it as a secret. owner is the
+// schema that declares it, or nil.
+func (x *secretIndex) isSecretProperty(owner *document.Node, name string, schema *document.Node) bool {
 	if x.isSecretName(name) {
+		isCode := codeName.MatchString(lettersOf(name))
+		if x.isIceberg || containsFold(x.opts.SecretFields, name) || !x.isPlain(schema, isCode, maxDepth) {
+			return true
+		}
+	}
+	configuresCredential := x.credentials[owner] && configName.MatchString(lettersOf(name))
+	return (configuresCredential || x.describesCredentials(schema, maxDepth)) && !containsFold(x.opts.StoredFields, name)
+}
+
+// isPlain reports whether a schema's values consist only of booleans, enums and, unless isCode is
+// true, numbers.
+func (x *secretIndex) isPlain(schema *document.Node, isCode bool, depth int) bool {
+	schema = x.spec.Resolve(schema)
+	if schema == nil || depth == 0 {
+		return false
+	}
+	if schema.Has("enum") || schema.Has("const") {
 		return true
 	}
-	return x.describesCredentials(schema, maxDepth) && !containsFold(x.opts.StoredFields, name)
+	parts := slices.Concat(schema.Get("allOf").Elements(), schema.Get("anyOf").Elements(), schema.Get("oneOf").Elements())
+	types := schema.Get("type").Strings()
+	for _, name := range types {
+		switch {
+		case name == "array":
+			parts = append(parts, schema.Get("items"))
+		case name == "object" || name == "string" || (isCode && (name == "integer" || name == "number")):
+			return false
+		}
+	}
+	mayBeSecret := func(part *document.Node) bool { return !x.isPlain(part, isCode, depth-1) }
+	return len(types)+len(parts) > 0 && !slices.ContainsFunc(parts, mayBeSecret)
 }
 
 // describesCredentials reports whether a schema's values are credentials, or lists or maps of them.
@@ -72,12 +105,6 @@ func (x *secretIndex) describesCredentials(schema *document.Node, depth int) boo
 		parts = append(parts, members[0])
 	}
 	return slices.ContainsFunc(parts, func(part *document.Node) bool { return x.describesCredentials(part, depth-1) })
-}
-
-// isConfigName reports whether a name is "config" in any spelling that secretName matches. Unlike
-// the other names, it doesn't tell the spec's author that the property is treated as a secret.
-func isConfigName(name string) bool {
-	return strings.TrimSuffix(lettersOf(name), "s") == "config"
 }
 
 func isCredentialName(name string) bool {
@@ -121,22 +148,22 @@ func (b *builder) checkSecretFields() error {
 				hint = fmt.Sprintf("; did you mean %q?", known)
 			}
 		}
-		return fmt.Errorf("%s: no success response in the spec has a property %q%s", b.opts.Source.Name(key), name, hint)
+		return fmt.Errorf("%s: no stored response in the spec has a property %q%s", b.opts.Source.Name(key), name, hint)
 	}
 	return nil
 }
 
 // secretIndex records which schemas contain a secret property, so that searches can skip the rest.
 type secretIndex struct {
-	spec         *document.Document
-	opts         Options
-	secretNames  map[string]bool                     // caches isSecretName
-	credentials  map[*document.Node]bool             // component schemas named like credentials
-	properties   map[string]bool                     // all property names
-	parents      map[*document.Node][]*document.Node // the schemas that contain each schema
-	hasSecret    map[*document.Node]bool
-	parts        map[*document.Node][]secretPart // caches partsWithSecrets
-	coarseLevels map[document.Pointer]int        // secretSearch.level, by operation
+	spec        *document.Document
+	opts        Options
+	isIceberg   bool
+	secretNames map[string]bool                     // caches isSecretName
+	credentials map[*document.Node]bool             // component schemas named like credentials
+	properties  map[string]bool                     // all property names
+	parents     map[*document.Node][]*document.Node // the schemas that contain each schema
+	hasSecret   map[*document.Node]bool
+	parts       map[*document.Node][]secretPart // caches partsWithSecrets
 }
 
 func newSecretIndex(spec *document.Document, opts Options) *secretIndex {
@@ -148,9 +175,9 @@ func newSecretIndex(spec *document.Document, opts Options) *secretIndex {
 		}
 	}
 	return &secretIndex{
-		spec: spec, opts: opts, credentials: credentials, secretNames: map[string]bool{}, properties: map[string]bool{},
+		spec: spec, opts: opts, isIceberg: icebergspec.Matches(spec),
+		credentials: credentials, secretNames: map[string]bool{}, properties: map[string]bool{},
 		parents: map[*document.Node][]*document.Node{}, hasSecret: map[*document.Node]bool{}, parts: map[*document.Node][]secretPart{},
-		coarseLevels: map[document.Pointer]int{},
 	}
 }
 
@@ -162,7 +189,7 @@ func (x *secretIndex) addSchema(schema *document.Node) {
 	x.parents[schema] = nil
 	for name, property := range schema.Get("properties").Members() {
 		x.properties[name] = true
-		if x.isSecretProperty(name, property) {
+		if x.isSecretProperty(schema, name, property) {
 			x.markSecret(schema)
 			x.addSchema(x.spec.Resolve(property)) // for the names of its properties
 		}
@@ -208,7 +235,7 @@ func (x *secretIndex) containedSchemas(schema *document.Node) iter.Seq2[document
 			}
 		}
 		for name, property := range schema.Get("properties").Members() {
-			if !x.isSecretProperty(name, property) && !yield(document.Pointer("").To(name), property) {
+			if !x.isSecretProperty(schema, name, property) && !yield(document.Pointer("").To(name), property) {
 				return
 			}
 		}

@@ -34,7 +34,7 @@ func TestSecretsSkipOtherSchemas(t *testing.T) {
 	}
 }
 
-// Each configured name must be the name of a property in a success response.
+// Each configured name must be the name of a property in a stored response.
 func TestSecretFields(t *testing.T) {
 	t.Parallel()
 	source := head + `paths:
@@ -57,15 +57,15 @@ components:
 `
 	for names, want := range map[string]string{
 		"": "", "card": "", "deep": "", "card PIN": "", "PIN card list deep": "",
-		"card tokn":   `secret-fields: no success response in the spec has a property "tokn"`,
-		"pin":         `secret-fields: no success response in the spec has a property "pin"; did you mean "PIN"?`,
-		"asked":       `secret-fields: no success response in the spec has a property "asked"`,
-		"refused":     `secret-fields: no success response in the spec has a property "refused"`,
-		"undescribed": `secret-fields: no success response in the spec has a property "undescribed"`,
-		"token":       `secret-fields: no success response in the spec has a property "token"`,
+		"card tokn":   `secret-fields: no stored response in the spec has a property "tokn"`,
+		"pin":         `secret-fields: no stored response in the spec has a property "pin"; did you mean "PIN"?`,
+		"asked":       `secret-fields: no stored response in the spec has a property "asked"`,
+		"refused":     "",
+		"undescribed": `secret-fields: no stored response in the spec has a property "undescribed"`,
+		"token":       `secret-fields: no stored response in the spec has a property "token"`,
 	} {
 		got := ""
-		if _, err := build(t, source, plan.Options{SecretFields: strings.Fields(names)}); err != nil {
+		if _, err := build(t, source, plan.Options{SecretFields: strings.Fields(names), Also: []string{"a"}}); err != nil {
 			got = err.Error()
 		}
 		if got != want {
@@ -83,9 +83,6 @@ func TestSecretSearchIsLimited(t *testing.T) {
 		if !slices.Contains(p.Operations[0].Secrets, plan.Secret{Pointer: pointer}) {
 			t.Errorf("Secrets = %v, want it to include %s", p.Operations[0].Secrets, pointer)
 		}
-	}
-	if len(p.Warnings) != 1 || !strings.Contains(p.Warnings[0].Problem, "omits each value at depth 2") {
-		t.Errorf("Warnings = %v, want one about omitting values at depth 2", p.Warnings)
 	}
 }
 
@@ -150,5 +147,74 @@ components:
 		if !slices.Equal(got, []plan.Secret{{Pointer: test.want}}) {
 			t.Errorf("schema %s: Secrets = %v, want only %s", test.schema, got, test.want)
 		}
+	}
+}
+
+func TestRequestSecretsAndSecretHeaders(t *testing.T) {
+	t.Parallel()
+	op := mustBuild(t, head+`paths:
+  /a:
+    post:
+      operationId: a
+      parameters: [{name: pin, in: query, schema: {type: string, format: password}}]
+      requestBody:
+        content:
+          application/json: {schema: {properties: {credentials: {properties: {newPassword: {type: string}}}, show_password: {type: boolean}}}}
+          application/x-www-form-urlencoded: {schema: {allOf: [{properties: {passphrase: {type: string}, refresh_token: {type: string}}}]}}
+      responses: {"204": {description: d, headers: {X-Auth-Token: {}, Authorization: {}, X-Count: {}, Location: {}}}}
+`, plan.Options{Also: []string{"a"}}).Operations[0]
+	if want := []string{"newPassword", "passphrase", "pin"}; !slices.Equal(op.Passwords, want) {
+		t.Errorf("Passwords = %v, want %v", op.Passwords, want)
+	}
+	if !slices.Contains(op.RequestTokens, "refresh_token") {
+		t.Errorf("RequestTokens = %v, want it to include refresh_token", op.RequestTokens)
+	}
+	if want := []string{"Authorization", "X-Auth-Token"}; !slices.Equal(op.SecretHeaders, want) {
+		t.Errorf("SecretHeaders = %v, want %v", op.SecretHeaders, want)
+	}
+}
+
+func TestNameAloneMakesOnlyTextSecret(t *testing.T) {
+	t.Parallel()
+	for property, isSecret := range map[string]bool{
+		"must_change_password: {type: boolean}":                      false,
+		"max_tokens: {type: integer}":                                false,
+		"max_tokens: {anyOf: [{type: integer}, {type: 'null'}]}":     false,
+		"tokens: {type: array, items: {type: string, enum: [GOLD]}}": false,
+		"config: {type: object}":                                     false,
+		"token: {}":                                                  true,
+		"token: {oneOf: [{type: integer}, {type: string}]}":          true,
+		"tokens: {type: array}":                                      true,
+		"cvv: {type: integer}":                                       true,
+		"passcode: {type: integer}":                                  true,
+		"pin: {type: integer, format: password}":                     true,
+	} {
+		got := mustBuild(t, post(`responses: {"200": {description: d, content: {application/json: {schema: {properties: {`+property+`}}}}}}`), plan.Options{}).Operations[0].Secrets
+		if len(got) > 0 != isSecret {
+			t.Errorf("%s: Secrets = %v, want secret = %t", property, got, isSecret)
+		}
+	}
+}
+
+func TestErrorSecretsAndSecretPath(t *testing.T) {
+	t.Parallel()
+	op := mustBuild(t, head+`paths:
+  /a/{invite}/{resetToken}/{id}:
+    post:
+      operationId: a
+      parameters:
+        - {name: invite, in: path, required: true, schema: {type: string, format: password}}
+        - {name: resetToken, in: path, required: true, schema: {type: string}}
+        - {name: id, in: path, required: true, schema: {type: string}}
+      responses:
+        "200": {description: d, content: {application/json: {schema: {properties: {token: {}}}}}}
+        "401": {description: d, content: {application/json: {schema: {properties: {password: {}}}}}}
+        "402": {description: d, content: {application/json: {schema: {properties: {token: {}, client_secret: {}}}}}}
+`, plan.Options{Also: []string{"a"}}).Operations[0]
+	if !slices.Equal(op.Secrets, []plan.Secret{{Pointer: "/token"}}) || !slices.Equal(op.ErrorSecrets, []plan.Secret{{Pointer: "/client_secret"}}) {
+		t.Errorf("Secrets = %v and ErrorSecrets = %v, want /token and /client_secret", op.Secrets, op.ErrorSecrets)
+	}
+	if !slices.Equal(op.Passwords, []string{"invite"}) || !slices.Equal(op.RequestTokens, []string{"resetToken"}) {
+		t.Errorf("Passwords = %v and RequestTokens = %v, want invite and resetToken", op.Passwords, op.RequestTokens)
 	}
 }

@@ -97,14 +97,25 @@ func (c KeyChange) describe(source generator.Source, otherHeaders []string) stri
 	return c.Operation + ": the key becomes " + c.New
 }
 
-// unstoredFields lists the first few response fields that op's records omit, or returns "" if there
-// are none. It skips maps of settings, which lose only their secret entries.
-func unstoredFields(op plan.Operation) string {
+// newlySealed returns the operations whose responses the guard encrypts only with the new spec.
+func newlySealed(old, new *plan.Plan) (ids []string) {
+	oldIndex := plan.NewIndex(old.Operations)
+	for _, op := range new.Operations {
+		if before, _ := oldIndex.Find(op.ID); op.IsSealed() && !before.IsSealed() {
+			ids = append(ids, op.ID)
+		}
+	}
+	return ids
+}
+
+// secretFields lists the first few of op's secret fields, or returns "" if there are none. It skips
+// Iceberg's maps of settings, which lose only their secret entries.
+func secretFields(op plan.Operation) string {
 	const limit = 5
 	var fields []string
-	for _, secret := range op.Secrets {
-		if !secret.Entries {
-			fields = append(fields, cmp.Or(secret.Pointer, "the response body"))
+	for _, field := range op.SecretFields() {
+		if op.IsSealed() || !slices.Contains(op.Secrets, plan.Secret{Pointer: field, Entries: true}) {
+			fields = append(fields, cmp.Or(field, "the response body"))
 		}
 	}
 	if len(fields) > limit {
@@ -190,9 +201,13 @@ func (d Diff) writeCode(w io.Writer, brief bool) {
 		op, _ := index.Find(c.Operation)
 		keys = append(keys, c.describe(d.source, op.OtherKeyHeaders))
 		hadKey := c.Old != "" && c.Old != "none"
-		if fields := unstoredFields(op); op.Idempotent && !hadKey && fields != "" {
+		if fields := secretFields(op); op.Idempotent && !op.IsSealed() && !hadKey && fields != "" {
 			keys = append(keys, op.ID+" doesn't store: "+fields)
 		}
+	}
+	for _, id := range d.Sealed {
+		op, _ := index.Find(id)
+		keys = append(keys, id+" is sealed, so set Config.SealKey: "+secretFields(op))
 	}
 	breaking := d.breakingGoChanges()
 	listed := d.Go[:breaking]
@@ -215,7 +230,7 @@ func (d Diff) writeCode(w io.Writer, brief bool) {
 			fmt.Fprintf(w, "%s:\n%s\n\n", section.title, strings.Join(section.lines, "\n"))
 		}
 	}
-	if !brief && len(d.Keys)+len(d.Rules)+len(d.Go)+len(requests) > 0 && len(d.Changes) > 0 {
+	if !brief && len(keys)+len(d.Rules)+len(d.Go)+len(requests) > 0 && len(d.Changes) > 0 {
 		fmt.Fprintln(w, "Spec changes:")
 	}
 }

@@ -22,6 +22,8 @@ type Diff struct {
 	Rules   []RuleChange `json:"rules"`
 	Go      []GoChange   `json:"go"` // set only by CompareWithCode
 	Changes []Change     `json:"changes"`
+	// Sealed lists the operations that only the new spec makes the guard seal; see Operation.Sealed.
+	Sealed []string `json:"sealed,omitempty"`
 
 	usages        map[string]*usage // by place
 	requests      []requestdiff.Change
@@ -56,6 +58,7 @@ func Compare(old, new *generator.Analysis) Diff {
 		Keys:    compareKeys(old.Plan, new.Plan),
 		Rules:   compareRules(old.Plan, new.Plan),
 		Changes: []Change{},
+		Sealed:  newlySealed(old.Plan, new.Plan),
 		source:  new.Source(),
 
 		newOperations: new.Plan.Operations,

@@ -6,12 +6,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net/textproto"
-	"slices"
-	"strings"
 
 	"github.com/onceberg/onceberg/generator"
-	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/internal/reads"
 	"github.com/onceberg/onceberg/generator/plan"
 	"github.com/onceberg/onceberg/generator/repair"
@@ -50,8 +46,10 @@ type Operation struct {
 	FinalStatuses    []string `json:"final_statuses"`
 	ReleasedStatuses []string `json:"released_statuses"`
 	StateUnknown     bool     `json:"state_unknown"`
-	// SecretFields lists what a replay omits: JSON pointers into the body, then header names.
+	// SecretFields lists what a record omits or encrypts: JSON pointers into the body, then header names.
 	SecretFields []string `json:"secret_fields"`
+	// Sealed is true if a response with one of SecretFields is stored encrypted.
+	Sealed bool `json:"sealed,omitempty"`
 	// Rule tells the guard what the operation does. It is nil if the operation has none.
 	Rule *plan.Rule `json:"rule,omitempty"`
 	// ComparedHeaders are the headers and cookies that a retry must repeat.
@@ -68,11 +66,6 @@ func New(a *generator.Analysis) Report {
 	r := Report{Spec: Describe(a), Operations: []Operation{}, Repairs: a.Repairs, Warnings: append([]string{}, a.Warnings...)}
 	index := plan.NewIndex(a.Plan.Operations)
 	for _, op := range a.Plan.Operations {
-		secrets := []string{}
-		for _, secret := range op.Secrets {
-			secrets = append(secrets, secret.Pointer)
-		}
-		secrets = append(secrets, secretHeaders(a.Repaired, op)...)
 		var compared []string
 		for _, field := range op.Selectors {
 			compared = append(compared, field.Name)
@@ -80,32 +73,12 @@ func New(a *generator.Analysis) Report {
 		r.Operations = append(r.Operations, Operation{
 			ID: op.ID, Method: op.Method, Path: op.Path, Idempotent: op.Idempotent, DeclaredAt: op.DeclaredAt,
 			FinalStatuses: op.FinalStatuses, ReleasedStatuses: op.ReleasedStatuses, StateUnknown: op.StateUnknown,
-			SecretFields: secrets, ComparedHeaders: compared, Rule: ruleOf(op), status: op.Status, isOtherAPI: op.KeyShape != "",
+			SecretFields: op.SecretFields(), Sealed: op.IsSealed(), ComparedHeaders: compared, Rule: ruleOf(op),
+			status: op.Status, isOtherAPI: op.KeyShape != "",
 			invalidReads: reads.FindInvalid(a.Repaired, a.Plan, index, op), source: a.Source(),
 		})
 	}
 	return r
-}
-
-// secretHeaders returns the declared response headers that op's replays omit as secret.
-func secretHeaders(d *document.Document, op plan.Operation) (names []string) {
-	if !op.Idempotent {
-		return nil
-	}
-	replayed := append([]string{"Content-Length", "Content-Type", "Etag", "Location"}, op.Headers...)
-	responses := d.Lookup(document.Pointer("/paths").To(op.Path, strings.ToLower(op.Method), "responses"))
-	for status, response := range responses.Members() {
-		if slices.Contains(op.ReleasedStatuses, status) || strings.HasPrefix(status, "5") { // never replayed
-			continue
-		}
-		for name := range d.Resolve(response).Get("headers").Members() {
-			if name = textproto.CanonicalMIMEHeaderKey(name); !slices.Contains(replayed, name) {
-				names = append(names, name)
-			}
-		}
-	}
-	slices.Sort(names)
-	return slices.Compact(names)
 }
 
 // Describe summarizes a spec, including its version and number of operations.

@@ -67,11 +67,11 @@ createOrder: POST /orders
   rule           no rule
   two-phase      gets "state unknown", because the effect of the operation is unknown
   transactional  runs again if the attempt was rolled back, and otherwise gets the replay
-  rejected retry gets "state unknown" instead of a 4xx if the request was applied
   permissions    no GET up the path loads a single object, so only your middleware and Config.Authorize check them
                  before a replay
   stored         201, 409
   secrets        /token
+  sealed         a response with these secrets is encrypted; set Config.SealKey
 
 logIn: POST /login
   key            added by also

@@ -66,6 +66,13 @@ func writeKeyed(text *strings.Builder, op Operation, routes *plan.Index) {
 	if op.StateUnknown {
 		rejection = `gets "state unknown" instead of a 4xx if the request was applied`
 	}
+	sealed := ""
+	if op.Sealed {
+		sealed = "a response with these secrets is encrypted; set Config.SealKey"
+		if op.Rule != nil && op.Rule.LoadID != "" {
+			sealed += ", unless " + op.Rule.LoadID + " returns the same object and new secrets"
+		}
+	}
 	text.WriteString("\n")
 	writeWrapped(text, "", op.ID+": "+op.Method+" "+op.Path)
 	for _, line := range [][2]string{
@@ -78,6 +85,7 @@ func writeKeyed(text *strings.Builder, op Operation, routes *plan.Index) {
 		{"stored", strings.Join(op.FinalStatuses, ", ")},
 		{"released", strings.Join(op.ReleasedStatuses, ", ")},
 		{"secrets", strings.Join(op.SecretFields, ", ")},
+		{"sealed", sealed},
 		{"must repeat", strings.Join(op.ComparedHeaders, ", ")},
 	} {
 		if line[1] != "" {

@@ -22,7 +22,7 @@
 //	})
 //
 // The transaction can still roll back after the mutation succeeds, for example because of a
-// deadlock. Use [OnRollback] to undo side effects outside the database.
+// deadlock. Use [OnRollback] to undo side effects outside the database, and [OnCommit] to delay them.
 //
 // # Nested and concurrent use
 //

@@ -3,6 +3,7 @@ package bunstore_test
 import (
 	"context"
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -50,6 +51,45 @@ func TestTransactionBeginsWithFirstUse(t *testing.T) {
 			if n := balance(t, s, "a"); n != wantBalance || undone != wantUndone {
 				t.Errorf("got balance %d and %d OnRollback calls, want %d and %d", n, undone, wantBalance, wantUndone)
 			}
+		}
+	})
+}
+
+func TestOnCommit(t *testing.T) {
+	onEach(t, func(t *testing.T, d database) {
+		s, _ := d.openMigrated(t)
+		createAccounts(t, s)
+		var seen []int
+		var last context.Context
+		committed := newClaim()
+		for _, step := range []struct {
+			claim    store.Claim
+			decision store.Decision
+		}{{newClaim(), store.Abort}, {newClaim(), store.Reject}, {committed, store.Commit}, {committed, store.Commit}} {
+			step.claim.Token = store.NewToken()
+			_, err := s.Transact(t.Context(), step.claim, func(ctx context.Context) (store.Outcome, store.Decision, error) {
+				if last != nil {
+					sqlstore.OnCommit(last, func() { t.Error("OnCommit ran for a transaction that had rolled back") })
+				}
+				last = ctx
+				sqlstore.OnCommit(ctx, func() { panic("the commit must still succeed") })
+				sqlstore.OnCommit(ctx, func() {
+					if err := deposit(ctx, sqlstore.DB(ctx, s.Base()), "a"); err != nil {
+						t.Errorf("statement in the callback: %v", err)
+					}
+					seen = append(seen, balance(t, s, "a"))
+				})
+				return successOutcome(), step.decision, deposit(ctx, sqlstore.DB(ctx, nil), "a")
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		for _, ctx := range []context.Context{last, t.Context()} {
+			sqlstore.OnCommit(ctx, func() { seen = append(seen, -1) })
+		}
+		if want := []int{2, -1, -1}; !slices.Equal(seen, want) {
+			t.Errorf("callbacks saw the balances %v, want %v", seen, want)
 		}
 	})
 }

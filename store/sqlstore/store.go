@@ -115,3 +115,7 @@ func Tx(ctx context.Context) (*sql.Tx, error) { return bunstore.Tx(ctx) }
 // OnRollback registers a function that runs if the transaction in ctx is rolled back; see
 // [bunstore.OnRollback].
 func OnRollback(ctx context.Context, undo func()) bool { return bunstore.OnRollback(ctx, undo) }
+
+// OnCommit registers a function that runs after the transaction in ctx has committed, or at once if
+// there is none; see [bunstore.OnCommit].
+func OnCommit(ctx context.Context, f func()) { bunstore.OnCommit(ctx, f) }

@@ -47,7 +47,7 @@ var contentTests = []test{
 		}
 	}},
 	{"kinds and statuses", func(t *tester) {
-		for _, kind := range []store.Kind{store.KindBody, store.KindZstd, store.KindSummary} {
+		for _, kind := range []store.Kind{store.KindBody, store.KindZstd, store.KindSummary, store.KindSealed} {
 			outcome := successOutcome()
 			outcome.Kind = kind
 			t.wantStoredUnchanged(outcome)

@@ -204,6 +204,12 @@ func (s setup) expect(t *testing.T, a *team, request, want string) http.Header {
 
 func newSQLGuard(t *testing.T, config runtime.Config) *runtime.Guard {
 	t.Helper()
+	guard, _ := newSQLGuardAndStore(t, config)
+	return guard
+}
+
+func newSQLGuardAndStore(t *testing.T, config runtime.Config) (*runtime.Guard, *sqlstore.Store) {
+	t.Helper()
 	db, err := sqlstore.OpenDB(t.Context(), "sqlite:"+t.TempDir()+"/db?_pragma=synchronous(off)", sqlstore.Options{})
 	if err != nil {
 		t.Fatal(err)
@@ -221,7 +227,7 @@ func newSQLGuard(t *testing.T, config runtime.Config) *runtime.Guard {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { guard.Close(context.Background()); records.Close(); db.Close() })
-	return guard
+	return guard, records
 }
 
 func forEachSetUp(t *testing.T, test func(*testing.T, setup)) {

@@ -18,6 +18,7 @@
 //
 //	bun_turn.go        concurrent statements take turns
 //	savepoint.go       a transaction that the handler begins is a [Savepoint]
+//	on_commit.go       callbacks that wait for the commit
 //	undo_log.go        a rollback doesn't silently undo another goroutine's write
 //	pending_writes.go  the commit doesn't overtake a write that has been issued
 //	open_rows.go       a statement doesn't silently truncate open rows

@@ -56,6 +56,18 @@ func (c *Caller) declaredCredentials() (credentials []string) {
 	return credentials
 }
 
+// HasToken reports whether the request has an Authorization header or a credential that the spec
+// declares.
+func (c *Caller) HasToken() bool {
+	return c.Entered.Header.Get("Authorization") != "" || c.declaredCredentials() != nil
+}
+
+// Tokens returns the credentials that only the request's sender should know. Unlike Credentials, it
+// ignores headers that merely name a user or tenant, and cookies such as a choice of language.
+func (c *Caller) Tokens() []string {
+	return append(identity.Tokens(c.Entered), c.declaredCredentials()...)
+}
+
 // LacksRequiredAuth reports whether the spec requires authentication and the request has none.
 func (c *Caller) LacksRequiredAuth() bool {
 	r := c.Request

@@ -4,6 +4,8 @@
 package binding
 
 import (
+	"cmp"
+	"crypto/pbkdf2"
 	"crypto/sha256"
 	"fmt"
 	"net/http"
@@ -27,6 +29,10 @@ const (
 	// For a multipart form, the version is followed by a second hash that ignores the boundary.
 	// The first hash still covers the bytes, because some stored records have only that one.
 	formPrefix = " form="
+	// A request with secrets has one of these before its version; see Request.Conceal.
+	slowPrefix     = "pbkdf2-"
+	saltedPrefix   = "salted-"
+	slowIterations = 600_000
 )
 
 // Request holds the parts of a request that its key is bound to.
@@ -59,11 +65,39 @@ func (r *Request) Binding() store.Binding {
 	}
 }
 
+// Conceal converts the result of Binding for a request that may contain a secret. The new binding has
+// no readable path. Its only hash is PBKDF2 of the path and the request's hash (a form's second one),
+// salted with the record's key. isSlow makes guessing expensive, as a password requires.
+func (r *Request) Conceal(plain store.Binding, key string, isSlow bool) (store.Binding, error) {
+	prefix, iterations := saltedPrefix, 1
+	if isSlow {
+		prefix, iterations = slowPrefix, slowIterations
+	}
+	version, form := versionOf(plain)
+	text := cmp.Or(form, plain.Request.String()) + normalizePath(FullPath(r.HTTP))
+	sum, err := pbkdf2.Key(sha256.New, text, []byte(key), iterations, sha256.Size)
+	if err != nil {
+		return store.Binding{}, fmt.Errorf("hash the request: %w", err)
+	}
+	operation := r.OperationID + " -" + versionPrefix + prefix + version
+	return store.Binding{Operation: operation, Principal: plain.Principal, Request: store.Hash(sum)}, nil
+}
+
+func isConcealed(version string) bool {
+	return strings.HasPrefix(version, slowPrefix) || strings.HasPrefix(version, saltedPrefix)
+}
+
 // Matches reports whether stored describes this request, whose binding is own. It doesn't compare
 // principals. It returns an error if stored has an unknown hash version.
 func (r *Request) Matches(own, stored store.Binding) (bool, error) {
 	version, form := versionOf(stored)
 	ownVersion, ownForm := versionOf(own)
+	if isConcealed(ownVersion) {
+		if version == ownVersion || stored.Request == own.Request {
+			return stored.Request == own.Request, nil
+		}
+		return r.Matches(r.Binding(), stored) // the record may predate the secret's declaration
+	}
 	isSameForm := form != "" && form == ownForm
 	if stored.Request == own.Request || isSameForm {
 		return HasSamePath(stored, r.HTTP, r.OperationID), nil

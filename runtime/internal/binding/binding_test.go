@@ -8,6 +8,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/binding"
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/internal/pathmatch"
+	"github.com/onceberg/onceberg/store"
 )
 
 const tables = "/v1/namespaces/ns/tables"
@@ -135,5 +136,22 @@ func TestHostDigestSuitsEarlierReleases(t *testing.T) {
 	r.Host = "other-node"
 	if !binding.HasSameTenant(stored, r) {
 		t.Error("HasSameTenant() = false for the same Host header on another node")
+	}
+}
+
+func TestSlowHashOfMultipartForm(t *testing.T) {
+	slow := func(boundary, password string) store.Binding {
+		r := binding.Request{HTTP: httptest.NewRequest("POST", "/users", nil), OperationID: "signUp"}
+		r.HTTP.Header.Set("Content-Type", "multipart/form-data; boundary="+boundary)
+		r.Body = []byte("--" + boundary + "\r\nContent-Disposition: form-data; name=password\r\n\r\n" + password + "\r\n--" + boundary + "--")
+		bound, err := r.Conceal(r.Binding(), "key", true)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return bound
+	}
+	first := slow("a", "tea")
+	if slow("b", "tea") != first || slow("a", "coffee") == first {
+		t.Error("the hash must depend on the password, but not on the boundary")
 	}
 }

@@ -15,6 +15,9 @@ func HasSamePath(stored store.Binding, r *http.Request, operationID string) bool
 	if text == "" { // the store doesn't keep this field
 		return true
 	}
+	if version, _ := versionOf(stored); isConcealed(version) { // the hash covers the whole path
+		return HasSameOperation(stored, operationID)
+	}
 	path := r.URL.EscapedPath()
 	if hasVersion {
 		path = FullPath(r)

@@ -3,6 +3,7 @@ package identity
 import (
 	"crypto/rand"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -54,6 +55,31 @@ func isCredential(name string) bool {
 		}
 	}
 	return secretname.Matches(name)
+}
+
+// tokenName matches the names of headers, parameters and cookies that hold a secret credential.
+var tokenName = regexp.MustCompile(`(?i)(sess(ion)?[-_.]?(id)?|(^|[^a-z])sid|auth|authorization|token|jwt|secret|key|password)$`)
+
+// Tokens returns the client certificate, and the headers, query parameters and cookies that are
+// named like a secret credential. The result must not be stored, even as a fast hash.
+func Tokens(r *http.Request) (tokens []string) {
+	cookies := map[string][]string{}
+	for _, cookie := range r.Cookies() {
+		cookies[cookie.Name] = append(cookies[cookie.Name], cookie.Value)
+	}
+	for _, fields := range []map[string][]string{r.Header, r.URL.Query(), cookies} {
+		for name, values := range fields {
+			name = strings.ToLower(name)
+			if value := strings.Join(values, "\n"); value != "" && tokenName.MatchString(name) && !strings.Contains(name, "idempot") {
+				tokens = append(tokens, name+"\n"+value)
+			}
+		}
+	}
+	if r.TLS != nil && len(r.TLS.PeerCertificates) > 0 {
+		tokens = append(tokens, string(r.TLS.PeerCertificates[0].Raw))
+	}
+	slices.Sort(tokens)
+	return tokens
 }
 
 func schemeOf(authorization string) string {

@@ -1,6 +1,6 @@
 // Package outcome converts responses to and from store.Outcome. An outcome contains only the
-// headers that a replay needs, a compressed body without secrets, and a [Note] about the first
-// attempt. Start with [Policy].
+// headers that a replay needs, a body without secrets or one encrypted by a [Seal], and a [Note]
+// about the first attempt. Start with [Policy].
 package outcome
 
 import (
@@ -50,8 +50,12 @@ type Policy struct {
 	// Headers lists the canonical names of headers to store in addition to Content-Type, ETag and
 	// Location.
 	Headers []string
+	// SecretHeaders lists the declared headers that are stored only in a sealed response.
+	SecretHeaders []string
 	// Secrets lists the parts of a success body that the spec declares secret.
 	Secrets []Secret
+	// ErrorSecrets lists those that only an error body declares.
+	ErrorSecrets []Secret
 	// StoredFields names fields and headers to store even if they look like secrets. It doesn't
 	// override Secrets.
 	StoredFields []string

@@ -45,9 +45,9 @@ func TestRemoveSecrets(t *testing.T) {
 func TestPolicySelectsSecretFields(t *testing.T) {
 	const body = `{"a/b":["plain","` + signedURL + `"],"s3.secret-access-key":"x","config":{"token":"x","region":"r"},"storage-credentials":[{}]}`
 	for want, policy := range map[string]outcome.Policy{
-		"/a~1b/1 /s3.secret-access-key":                                    {},
+		"/a~1b/1 /s3.secret-access-key /config/token":                      {},
 		"/a~1b/1 /s3.secret-access-key /config/token /storage-credentials": {IsIceberg: true},
-		"/declared /s3.secret-access-key":                                  {Secrets: []outcome.Secret{{Pointer: "/declared"}}, StoredFields: []string{"a/b"}},
+		"/declared /s3.secret-access-key /config/token":                    {Secrets: []outcome.Secret{{Pointer: "/declared"}}, StoredFields: []string{"a/b"}},
 	} {
 		var pointers []string
 		for _, secret := range policy.SecretsIn([]byte(body)) {

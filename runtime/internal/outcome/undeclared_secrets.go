@@ -78,10 +78,10 @@ func (s *secretScan) isSecret(name []byte, isSetting bool) bool {
 	next := s.json // reading from a copy does not advance s.json
 	isText := next.Peek() == '"'
 	// In a settings map, any value except a boolean may be a secret. Elsewhere, only a string with
-	// a setting's name can be.
+	// a setting's name, or somewhere in another API's config, can be.
 	mayBeSecretSetting := isSetting && !slices.Contains([]byte{'t', 'f'}, next.Peek())
 	if isText && !isSetting {
-		mayBeSecretSetting = secretname.IsSetting(name)
+		mayBeSecretSetting = secretname.IsSetting(name) || (!s.isIceberg && slices.ContainsFunc(s.path, isConfig))
 	}
 	if mayBeSecretSetting {
 		if secretname.Matches(string(name)) {
@@ -97,6 +97,11 @@ func (s *secretScan) isSecret(name []byte, isSetting bool) bool {
 		return true
 	}
 	return IsCredentialsName(string(name)) && !slices.Contains([]string{"null", "true", "false", "[]", "{}"}, string(next.Value()))
+}
+
+// isConfig reports whether a field is likely to hold settings that its spec doesn't list.
+func isConfig(name []byte) bool {
+	return bytes.EqualFold(name, []byte("config")) || bytes.EqualFold(name, []byte("configs"))
 }
 
 // add records the current value as a secret.

@@ -25,13 +25,9 @@ func (r *Recovery) isPreImageUseless() bool {
 
 func (r *Recovery) checkPartialReplay(h *History, o *store.Outcome) ReplayCheck {
 	check := r.checkReplayWithRule(h, o)
-	// If the load returned no new secrets, respond as if there were no rule.
-	if check.Action == verdict.NotReplayable {
-		return r.checkReplayWithoutRule(check.Subrequest, h, o)
-	}
 	uuid := outcome.NoteOf(o).UUID
 	loadsSameData := r.Rule.ReturnsObject() && uuid != "" && uuid == r.uuidOf(check.Subrequest.Object)
-	if loadsSameData || !slices.Contains([]verdict.Action{verdict.Replay, verdict.Rebuild}, check.Action) {
+	if loadsSameData || !slices.Contains([]verdict.Action{verdict.Replay, verdict.Rebuild, verdict.NotReplayable}, check.Action) {
 		return check
 	}
 	if strict := r.checkReplayWithoutRule(check.Subrequest, h, o); strict.Action != verdict.Replay {

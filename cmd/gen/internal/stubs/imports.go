@@ -19,7 +19,7 @@ func (api *generatedAPI) packages() map[string]string {
 	runtime := api.config.Runtime
 	paths := maps.Clone(api.imports)
 	for _, importPath := range []string{
-		"context", "encoding/json", "io", "log/slog", "net/http", "net/http/httptest", "net/url",
+		"context", "encoding/json", "io", "log/slog", "net/http", "net/http/httptest", "net/url", "os",
 		"regexp", "slices", "strings", "testing",
 		"github.com/google/uuid", runtime + "/echov4", runtime + "/echov5", path.Dir(runtime) + "/store/memory",
 	} {

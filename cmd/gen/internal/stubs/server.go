@@ -15,8 +15,8 @@ type serverType struct {
 	Receiver, ReceiverType string
 	// IsNew is true if this run declares the type.
 	IsNew bool
-	// API and Mount name the methods that the first run writes.
-	API, Mount string
+	// API, Mount and GuardConfig name the methods that the first run writes.
+	API, Mount, GuardConfig string
 
 	apiAt       string // where existing code builds the API; empty on the first run
 	apiReceiver string // what that code calls the server
@@ -30,7 +30,7 @@ type serverType struct {
 
 // reservedReceivers would shadow a parameter or a package in the templates.
 var reservedReceivers = strings.Fields(`_ ctx in e basePath guard authenticate group handler
-	context echo echov4 echov5 http json nullable runtime slices url ` + generatedQualifier)
+	context echo echov4 echov5 http json nullable os runtime slices url ` + generatedQualifier)
 
 // standardMethods must have the signatures of the standard library's interfaces, or go vet fails.
 var standardMethods = strings.Fields(`GobDecode GobEncode MarshalJSON MarshalXML ReadByte ReadRune
@@ -65,6 +65,7 @@ func chooseServer(p *targetPackage) *serverType {
 
 	if s.isFirstRun() {
 		s.API = s.members.claim("API", "GeneratedAPI")
+		s.GuardConfig = s.members.claim("GuardConfig", "APIGuardConfig")
 		if p.api.config.Router == "http" {
 			s.Mount = s.members.claim("Handler", "APIHandler")
 		} else {

@@ -43,6 +43,34 @@ func newStarterModule(t *testing.T, baseline release) string {
 	return dir
 }
 
+// TestRecordsWithSecrets runs another API's nodes of both releases on one database. Neither may run
+// a request that the other has recorded.
+func TestRecordsWithSecrets(t *testing.T) {
+	t.Parallel()
+	var nodes []string
+	dir := newModule(t, "testdata/accounts", "example.com/accounts")
+	for _, r := range []release{previous(t), current} {
+		check(t, os.RemoveAll(filepath.Join(dir, "api")))
+		run(t, dir, "go", "mod", "edit", "-replace", module+"="+r.source)
+		run(t, dir, r.binary(t, "gen"), "--spec=spec.yaml", "--out=api", "--package=api", "--router=none", "--also=signUp,rotate,accept")
+		nodes = append(nodes, filepath.Join(dir, r.commit))
+		run(t, dir, "go", "build", "-mod=mod", "-o", r.commit, ".")
+	}
+	for _, kind := range []string{"sqlite", "postgres"} {
+		dsn := newDatabase(t, kind)
+		for _, step := range []struct{ node, keys, want string }{
+			{nodes[0], "old", "200 200 200 runs=3"},
+			{nodes[1], "old", "200 200 200 runs=0"},
+			{nodes[1], "new", "200 200 200 runs=3"},
+			{nodes[0], "new", "500 500 500 runs=0"},
+		} {
+			if got := run(t, dir, step.node, dsn, step.keys); got != step.want {
+				t.Errorf("%s: %s with the %s keys printed %q, want %q", kind, step.node, step.keys, got, step.want)
+			}
+		}
+	}
+}
+
 // TestTeamServer tests an application's server on the baseline, and again after it has upgraded
 // the library and regenerated its code.
 func TestTeamServer(t *testing.T) {

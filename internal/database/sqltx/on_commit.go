@@ -1,0 +1,50 @@
+package sqltx
+
+import (
+	"context"
+	"runtime/debug"
+
+	"github.com/onceberg/onceberg/internal/database/rollback"
+)
+
+// OnCommit calls f once the transaction in ctx has committed, or at once if ctx has none. It does
+// not count as a use of the transaction.
+func OnCommit(ctx context.Context, f func()) {
+	if t, _ := ctx.Value(rollback.Key{}).(*Tx); t == nil || !t.addCommitCallback(f) {
+		f()
+	}
+}
+
+// addCommitCallback returns false if the transaction has already committed.
+func (t *Tx) addCommitCallback(f func()) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.gate.isSettled() && t.result == Committed {
+		return false
+	}
+	t.onCommit = append(t.onCommit, f)
+	return true
+}
+
+// runCommitCallbacks calls the functions from OnCommit if t has committed. t may be nil.
+func (t *Tx) runCommitCallbacks() {
+	if t == nil || t.result != Committed {
+		return
+	}
+	t.mu.Lock()
+	callbacks := t.onCommit
+	t.mu.Unlock()
+	for _, f := range callbacks {
+		t.callRecovering(f)
+	}
+}
+
+// callRecovering logs a panic in f, which must not make a committed change look failed.
+func (t *Tx) callRecovering(f func()) {
+	defer func() {
+		if value := recover(); value != nil && t.work.Warnings != nil {
+			t.work.Warnings.Logger.ErrorContext(t.ctx, "an OnCommit callback panicked", "panic", value, "stack", string(debug.Stack()))
+		}
+	}()
+	f()
+}
