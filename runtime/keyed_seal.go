@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -30,6 +31,8 @@ func (k *keyedRequest) needsSeal(o *store.Outcome, a *attempt, body []byte, note
 	withheld = responses.Withheld(o, a.header, k.preset)
 	switch {
 	case k.echoesPassword(o.Header, body):
+		maps.Copy(o.Header, withheld)
+		withheld, o.Header = o.Header, http.Header{}
 		return withheld, true
 	case !a.succeeded: // an error is clear without its cookies and signatures
 		return withheld, responses.HasErrorSecret(a.header, secretname.WithoutSignatures(body))
@@ -93,7 +96,6 @@ func (k *keyedRequest) isNewCookie(line string) bool {
 func (k *keyedRequest) seal(o *store.Outcome, a *attempt, note outcome.Note, withheld http.Header, body []byte) error {
 	if !k.hasProofOfOwner(cmp.Or(a.principal.Name(), Principal(k.r.Context()))) {
 		o.Kind = store.KindSealed
-		clear(o.Header)
 		return nil
 	}
 	if k.g.needsSealKey.Swap(false) {
@@ -119,7 +121,7 @@ func (k *keyedRequest) replaySealed(o *store.Outcome) error {
 				"declare the token's header or cookie as a security scheme"))
 	}
 	note := outcome.NoteOf(o)
-	header, body, err := k.sealFor(note).Open(o)
+	withheld, body, err := k.sealFor(note).Open(o)
 	// Config.Authorize turns off the usual comparison of callers.
 	if name := Principal(k.r.Context()); err == nil && !k.isCallerInNote(name, note) {
 		err = outcome.ErrOtherTokens
@@ -132,16 +134,15 @@ func (k *keyedRequest) replaySealed(o *store.Outcome) error {
 	}
 
 	a := &attempt{status: o.Status, header: k.w.Header().Clone()}
-	outcome.RemoveDefaults(a.header, &store.Outcome{Header: header})
-	for name, values := range header {
+	outcome.RemoveDefaults(a.header, o)
+	for name, values := range withheld {
 		if name == "Set-Cookie" {
-			a.header[name] = append(a.header[name], values...)
-		} else if slices.Contains(k.state.op.SecretHeaders, name) {
-			a.header[name] = values
+			values = append(a.header[name], values...)
 		}
+		a.header[name] = values
 	}
 	a.body.Write(body)
-	return k.sendStored(a, header)
+	return k.sendStored(a, o.Header)
 }
 
 // isCallerInNote reports whether a retry has the principal in note or, failing that, its credentials.

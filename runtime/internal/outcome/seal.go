@@ -9,7 +9,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -24,7 +23,7 @@ var (
 )
 
 // Seal encrypts a response for one record. Stored records depend on its format: four bytes that
-// identify Secret, then AES-256-GCM over the headers as JSON, a newline and the body.
+// identify Secret, then AES-256-GCM over the secret headers as JSON, a newline and the body.
 type Seal struct {
 	// Secret is Config.SealKey.
 	Secret []byte
@@ -37,11 +36,8 @@ type Seal struct {
 	Tokens []string
 }
 
-// Close encrypts o's headers, withheld and body into o's payload.
-func (s Seal) Close(o *store.Outcome, note Note, withheld http.Header, body []byte) error {
-	header := o.Header
-	maps.Copy(header, withheld)
-	o.Header = http.Header{}
+// Close encrypts header and body into o's payload, and adds note to o.
+func (s Seal) Close(o *store.Outcome, note Note, header http.Header, body []byte) error {
 	note.AddTo(o)
 	id, aead, err := s.cipherFor(o)
 	if err != nil {
