@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/onceberg/onceberg/cmd/server/auth/authtest"
+	"github.com/onceberg/onceberg/cmd/server/internal/testkit/authtest"
 	"github.com/onceberg/onceberg/internal/wait"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/onceberg/onceberg/cmd/server/settings"
+	"github.com/onceberg/onceberg/cmd/server/internal/settings"
 )
 
 var flagLine = regexp.MustCompile(`(?m)^ +(?:-\w, )?--([\w.-]+)`)

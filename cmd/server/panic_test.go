@@ -11,7 +11,7 @@ import (
 
 	"github.com/onceberg/onceberg/cmd/server/internal/logging"
 	"github.com/onceberg/onceberg/cmd/server/internal/middleware"
-	"github.com/onceberg/onceberg/cmd/server/settings"
+	"github.com/onceberg/onceberg/cmd/server/internal/settings"
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 	"github.com/onceberg/onceberg/runtime"

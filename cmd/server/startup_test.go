@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/onceberg/onceberg/cmd/server/internal/backend"
-	"github.com/onceberg/onceberg/cmd/server/settings"
+	"github.com/onceberg/onceberg/cmd/server/internal/settings"
 )
 
 func TestEveryCommandRefusesLostSettings(t *testing.T) {

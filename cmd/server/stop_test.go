@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/onceberg/onceberg/cmd/server/settings"
+	"github.com/onceberg/onceberg/cmd/server/internal/settings"
 	"github.com/onceberg/onceberg/internal/testkit"
 )
 

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/onceberg/onceberg/cmd/server/auth/authtest"
+	"github.com/onceberg/onceberg/cmd/server/internal/testkit/authtest"
 )
 
 // TestExpiredToken checks that a 401 doesn't consume the key.

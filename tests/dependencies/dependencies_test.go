@@ -39,7 +39,7 @@ func TestDependencies(t *testing.T) {
 		generated = "generated runtime/codec runtime/echov4 " + runtime
 		sqlstore  = "store/sqlstore store/bunstore internal/database/sqlpool internal/database/migration internal/database/sqldialect internal/database/sqltx internal/database/dsntext internal/database/pgconnect internal/database/rollback"
 		engine    = "commitcheck internal/isotime internal/metadata/... internal/paging internal/database/rollback internal/work "
-		catalog   = engine + "cmd/server/internal/audit cmd/server/internal/deletionstate cmd/server/catalog/internal/... "
+		catalog   = "cmd/server/internal/catalog/"
 	)
 	tests := []struct {
 		packages  string // for go list
@@ -70,8 +70,9 @@ func TestDependencies(t *testing.T) {
 		{"client/clienttest", "internal/faultproxy", [][]string{iceberg, clouds, databases, generators, routers}},
 		{"cmd/conform", "conformance/... client/clienttest internal/durations internal/faultproxy internal/flaghelp spec internal/wire/retryafter internal/wire/speccheck internal/textfile internal/version internal/workload " + generated, [][]string{iceberg, clouds, databases, generators}},
 
-		{"cmd/server/catalog/metadata/...", catalog + runtime, [][]string{optionalClouds, databases, generators, routers}},
-		{"cmd/server/catalog/...", catalog + generated + " " + sqlstore, [][]string{optionalClouds, generators}},
+		{catalog + "files", engine + runtime, [][]string{optionalClouds, databases, generators, routers}},
+		{catalog + "manifests/...", catalog + "files " + engine + runtime, [][]string{optionalClouds, databases, generators, routers}},
+		{catalog + "...", "cmd/server/internal/audit " + engine + generated + " " + sqlstore, [][]string{optionalClouds, generators}},
 		{"cmd/server", engine + "internal/durations internal/flaghelp internal/textfile internal/yamlhint cmd/server/... runtime/... store/... " + generated + " " + sqlstore, [][]string{generators}},
 	}
 	var patterns []string

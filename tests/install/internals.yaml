@@ -196,15 +196,15 @@
   why: It has no error type for them.
   if-it-changes: An issuer outage gets 401, or a bad signature gets 503.
   tests:
-    cmd/server/auth: [TestOpenIDOutage]
+    cmd/server/internal/auth: [TestOpenIDOutage]
 
 - relies-on: The YAML library's error texts
   why: We extract line numbers from them, and remove the values they quote.
   if-it-changes: Errors lose their line, or a startup error quotes a secret.
   tests:
     generator/document: [TestParseErrors]
-    cmd/server/settings: [TestSecretsAreNotInErrors]
-    cmd/server/auth: [TestRulesErrorQuotesNoValue]
+    cmd/server/internal/settings: [TestSecretsAreNotInErrors]
+    cmd/server/internal/auth: [TestRulesErrorQuotesNoValue]
 
 - relies-on: The go command's error texts
   why: They tell gen init which module to upgrade or replace.

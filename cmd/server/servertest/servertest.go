@@ -22,8 +22,8 @@ import (
 	"github.com/labstack/echo/v4"
 
 	"github.com/onceberg/onceberg/client/clienttest"
-	"github.com/onceberg/onceberg/cmd/server/catalog"
-	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/internal/catalog"
+	"github.com/onceberg/onceberg/cmd/server/internal/catalog/database"
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/store/sqlstore"

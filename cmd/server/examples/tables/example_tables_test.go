@@ -11,7 +11,7 @@ import (
 	"github.com/apache/iceberg-go/io"
 	"github.com/apache/iceberg-go/table"
 
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/metadatatest"
+	"github.com/onceberg/onceberg/cmd/server/internal/testkit/metadatatest"
 	"github.com/onceberg/onceberg/metadata"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/uptrace/bun"
 	"go.opentelemetry.io/otel/metric"
 
-	"github.com/onceberg/onceberg/cmd/server/internal/deletionstate"
+	"github.com/onceberg/onceberg/cmd/server/internal/catalog/deletions/deletionstate"
 	"github.com/onceberg/onceberg/cmd/server/internal/telemetry"
 )
 

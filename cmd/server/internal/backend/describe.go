@@ -3,8 +3,8 @@ package backend
 import (
 	"log/slog"
 
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
-	"github.com/onceberg/onceberg/cmd/server/settings"
+	"github.com/onceberg/onceberg/cmd/server/internal/catalog/files"
+	"github.com/onceberg/onceberg/cmd/server/internal/settings"
 	"github.com/onceberg/onceberg/internal/database/dsntext"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/uptrace/bun"
 
-	"github.com/onceberg/onceberg/cmd/server/catalog/database"
-	"github.com/onceberg/onceberg/cmd/server/settings"
+	"github.com/onceberg/onceberg/cmd/server/internal/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/internal/settings"
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
 

@@ -11,8 +11,8 @@ import (
 	"github.com/uptrace/bun"
 	"go.opentelemetry.io/otel/metric"
 
+	"github.com/onceberg/onceberg/cmd/server/internal/settings"
 	"github.com/onceberg/onceberg/cmd/server/internal/telemetry"
-	"github.com/onceberg/onceberg/cmd/server/settings"
 	"github.com/onceberg/onceberg/store"
 	"github.com/onceberg/onceberg/store/memory"
 	"github.com/onceberg/onceberg/store/purge"

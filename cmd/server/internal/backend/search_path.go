@@ -9,7 +9,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/onceberg/onceberg/cmd/server/settings"
+	"github.com/onceberg/onceberg/cmd/server/internal/settings"
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
 

@@ -5,9 +5,9 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/onceberg/onceberg/cmd/server/catalog"
-	"github.com/onceberg/onceberg/cmd/server/catalog/vending"
-	"github.com/onceberg/onceberg/cmd/server/settings"
+	"github.com/onceberg/onceberg/cmd/server/internal/catalog"
+	"github.com/onceberg/onceberg/cmd/server/internal/catalog/vending"
+	"github.com/onceberg/onceberg/cmd/server/internal/settings"
 )
 
 // configureStorage sets up the metadata cache and credential vending.

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/onceberg/onceberg/cmd/server/internal/logging"
-	"github.com/onceberg/onceberg/cmd/server/settings"
+	"github.com/onceberg/onceberg/cmd/server/internal/settings"
 )
 
 // loadSettings reads the settings from the file, the environment and the command's flags. It prints

@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/onceberg/onceberg/cmd/server/settings"
+	"github.com/onceberg/onceberg/cmd/server/internal/settings"
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/internal/logkey"
 )

@@ -10,8 +10,8 @@ import (
 
 	"github.com/labstack/echo/v4"
 
-	"github.com/onceberg/onceberg/cmd/server/catalog"
 	"github.com/onceberg/onceberg/cmd/server/internal/audit"
+	"github.com/onceberg/onceberg/cmd/server/internal/catalog"
 	"github.com/onceberg/onceberg/cmd/server/internal/logging"
 	"github.com/onceberg/onceberg/runtime"
 )

@@ -12,12 +12,12 @@ import (
 
 	"github.com/labstack/echo/v4"
 
-	"github.com/onceberg/onceberg/cmd/server/auth"
-	"github.com/onceberg/onceberg/cmd/server/catalog"
+	"github.com/onceberg/onceberg/cmd/server/internal/auth"
 	"github.com/onceberg/onceberg/cmd/server/internal/backend"
+	"github.com/onceberg/onceberg/cmd/server/internal/catalog"
 	"github.com/onceberg/onceberg/cmd/server/internal/middleware"
+	"github.com/onceberg/onceberg/cmd/server/internal/settings"
 	"github.com/onceberg/onceberg/cmd/server/internal/telemetry"
-	"github.com/onceberg/onceberg/cmd/server/settings"
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/internal/work"
 	"github.com/onceberg/onceberg/runtime"

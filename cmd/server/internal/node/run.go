@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/cmd/server/internal/backend"
-	"github.com/onceberg/onceberg/cmd/server/settings"
+	"github.com/onceberg/onceberg/cmd/server/internal/settings"
 )
 
 // ErrTerminated is the cause with which Run's context is canceled on SIGTERM. That signal comes

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/onceberg/onceberg/cmd/server/internal/reload"
-	"github.com/onceberg/onceberg/cmd/server/settings"
+	"github.com/onceberg/onceberg/cmd/server/internal/settings"
 )
 
 // certificate is the server's reloadable TLS certificate. A nil *certificate means plain HTTP.

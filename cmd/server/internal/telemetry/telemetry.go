@@ -25,7 +25,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 	"go.opentelemetry.io/otel/trace/noop"
 
-	"github.com/onceberg/onceberg/cmd/server/settings"
+	"github.com/onceberg/onceberg/cmd/server/internal/settings"
 	"github.com/onceberg/onceberg/runtime/otelmetrics"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"github.com/twmb/avro/ocf"
 
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/metadatatest"
+	"github.com/onceberg/onceberg/cmd/server/internal/testkit/metadatatest"
 )
 
 // TestManifests uses manifests with a wrong file count or oversized values. The server reads them

@@ -17,8 +17,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/onceberg/onceberg/cmd/server/internal/testminio"
-	"github.com/onceberg/onceberg/cmd/server/internal/testtable"
+	"github.com/onceberg/onceberg/cmd/server/internal/testkit/testminio"
+	"github.com/onceberg/onceberg/cmd/server/internal/testkit/testtable"
 )
 
 var otherServer = flag.String("server", "", "absolute path of another build of the server, for BenchmarkDistance")

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/onceberg/onceberg/cmd/server/internal/testtable"
+	"github.com/onceberg/onceberg/cmd/server/internal/testkit/testtable"
 )
 
 // BenchmarkPlanning reports the CPU time and the peak memory of a new server for one scan with eight parallel fetches.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/onceberg/onceberg/cmd/server/internal/testminio"
+	"github.com/onceberg/onceberg/cmd/server/internal/testkit/testminio"
 )
 
 var snapshotCounts = []int{50, 500, 5000}

@@ -16,7 +16,7 @@ import (
 	_ "github.com/apache/iceberg-go/io/gocloud/gcs"
 	_ "github.com/apache/iceberg-go/io/gocloud/s3"
 
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
+	"github.com/onceberg/onceberg/cmd/server/internal/catalog/files"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/onceberg/onceberg/cmd/server/internal/testtable"
+	"github.com/onceberg/onceberg/cmd/server/internal/testkit/testtable"
 )
 
 // A purge deletes a data file with a backslash in its location, but cannot reach another table's

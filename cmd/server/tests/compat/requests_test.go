@@ -15,7 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/uuid"
 
-	"github.com/onceberg/onceberg/cmd/server/catalog/planning"
+	"github.com/onceberg/onceberg/cmd/server/internal/catalog/planning"
 )
 
 // exchange is a request with its response.

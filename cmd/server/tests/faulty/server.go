@@ -27,8 +27,8 @@ import (
 
 	"github.com/labstack/echo/v4"
 
-	"github.com/onceberg/onceberg/cmd/server/catalog"
-	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/internal/catalog"
+	"github.com/onceberg/onceberg/cmd/server/internal/catalog/database"
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/internal/wait"
 	"github.com/onceberg/onceberg/store/sqlstore"

@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/onceberg/onceberg/cmd/server/auth/authtest"
+	"github.com/onceberg/onceberg/cmd/server/internal/testkit/authtest"
 	"github.com/onceberg/onceberg/internal/testkit/interop"
 	"github.com/onceberg/onceberg/internal/testkit/interop/report"
 	"github.com/onceberg/onceberg/internal/testkit/manual"

@@ -22,8 +22,8 @@ import (
 	"github.com/labstack/echo/v4/middleware"
 
 	"github.com/onceberg/onceberg/client/clienttest"
-	"github.com/onceberg/onceberg/cmd/server/catalog/planning"
-	"github.com/onceberg/onceberg/cmd/server/internal/testminio"
+	"github.com/onceberg/onceberg/cmd/server/internal/catalog/planning"
+	"github.com/onceberg/onceberg/cmd/server/internal/testkit/testminio"
 	"github.com/onceberg/onceberg/internal/testkit/plaincatalog"
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/echov4"

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
+	"github.com/onceberg/onceberg/cmd/server/internal/catalog/files"
 	"github.com/onceberg/onceberg/internal/faultproxy"
 )
 

@@ -22,9 +22,9 @@ import (
 	_ "github.com/apache/iceberg-go/io/gocloud/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
-	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/metadatatest"
-	"github.com/onceberg/onceberg/cmd/server/internal/testminio"
+	"github.com/onceberg/onceberg/cmd/server/internal/catalog/files"
+	"github.com/onceberg/onceberg/cmd/server/internal/testkit/metadatatest"
+	"github.com/onceberg/onceberg/cmd/server/internal/testkit/testminio"
 	"github.com/onceberg/onceberg/internal/faultproxy"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 	"github.com/onceberg/onceberg/internal/testkit"

@@ -22,7 +22,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/onceberg/onceberg/cmd/server/internal/testminio"
+	"github.com/onceberg/onceberg/cmd/server/internal/testkit/testminio"
 	"github.com/onceberg/onceberg/conformance"
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/internal/testkit/testproc"

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/onceberg/onceberg/cmd/server/internal/testminio"
+	"github.com/onceberg/onceberg/cmd/server/internal/testkit/testminio"
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/internal/faultproxy"
 	"github.com/onceberg/onceberg/internal/testkit"

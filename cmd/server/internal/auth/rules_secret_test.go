@@ -1,0 +1,16 @@
+package auth_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/onceberg/onceberg/cmd/server/internal/auth"
+)
+
+// The setting may name a file with a secret by mistake, and the YAML library quotes values.
+func TestRulesErrorQuotesNoValue(t *testing.T) {
+	t.Parallel()
+	if _, err := auth.ParseRules([]byte("s3cr3t")); err == nil || strings.Contains(err.Error(), "s3cr3t") {
+		t.Errorf("ParseRules = %v, want an error that does not quote the value", err)
+	}
+}

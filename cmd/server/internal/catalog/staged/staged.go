@@ -1,0 +1,85 @@
+// Package staged tracks the names of tables that are staged but not yet committed. It doesn't
+// reserve those names.
+package staged
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/uptrace/bun"
+
+	"github.com/onceberg/onceberg/cmd/server/internal/catalog/database"
+)
+
+const (
+	// lifetime is how long a name is kept. After that, the job that staged the table has probably
+	// failed.
+	lifetime = 24 * time.Hour
+	// maxRemoved limits the rows that one request removes.
+	maxRemoved = 16
+	// isCurrent is the SQL condition for a name's unexpired rows.
+	isCurrent = "name_hash = ? AND expires_at > ?"
+)
+
+// row records one staging of a name. Several clients can stage the same name.
+type row struct {
+	bun.BaseModel `bun:"table:iceberg_staged_names"`
+
+	ID        string `bun:"id,pk"`
+	NameHash  string `bun:"name_hash"`
+	ExpiresAt int64  `bun:"expires_at"` // Unix milliseconds
+}
+
+func hashOf(n *database.Namespace, name string) string {
+	return fmt.Sprintf("%x", sha256.Sum256([]byte(n.ID+"/"+name)))
+}
+
+// Add stores the name of a staged table. It also removes expired names.
+func Add(ctx context.Context, tx *database.Tx, n *database.Namespace, name string, now time.Time) error {
+	db, err := tx.Begin()
+	if err != nil {
+		return err
+	}
+	added := &row{ID: uuid.NewString(), NameHash: hashOf(n, name), ExpiresAt: now.Add(lifetime).UnixMilli()}
+	if _, err := db.NewInsert().Model(added).Exec(ctx); err != nil {
+		return tx.WrapError("store staged table name", err)
+	}
+	return removeWhere(ctx, tx, "expires_at <= ?", now.UnixMilli())
+}
+
+// Remove removes the name of a table that the transaction creates.
+func Remove(ctx context.Context, tx *database.Tx, n *database.Namespace, name string, now time.Time) error {
+	return removeWhere(ctx, tx, isCurrent, hashOf(n, name), now.UnixMilli())
+}
+
+// Exists reports whether the named table is staged.
+func Exists(ctx context.Context, db bun.IDB, n *database.Namespace, name string, now time.Time) (bool, error) {
+	exists, err := db.NewSelect().Model((*row)(nil)).Where(isCurrent, hashOf(n, name), now.UnixMilli()).Exists(ctx)
+	if err != nil {
+		return false, fmt.Errorf("look for staged table: %w: %w", database.ErrUnreachable, err)
+	}
+	return exists, nil
+}
+
+// removeWhere deletes up to maxRemoved matching rows. It deletes by primary key, because MySQL may
+// take gap locks on any other index.
+func removeWhere(ctx context.Context, tx *database.Tx, condition string, args ...any) error {
+	db, err := tx.Begin()
+	if err != nil {
+		return err
+	}
+	var ids []string
+	if err := db.NewSelect().Model((*row)(nil)).Column("id").Where(condition, args...).Limit(maxRemoved).Scan(ctx, &ids); err != nil {
+		return tx.WrapError("read staged table names", err)
+	}
+	for _, id := range slices.Sorted(slices.Values(ids)) { // a consistent order prevents deadlocks
+		if _, err := db.NewDelete().Table("iceberg_staged_names").Where("id = ?", id).Exec(ctx); err != nil {
+			return tx.WrapError("remove staged table name", err)
+		}
+	}
+	return nil
+}
