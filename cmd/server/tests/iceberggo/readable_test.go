@@ -1,4 +1,4 @@
-package tables_test
+package iceberggo
 
 import (
 	"encoding/json"

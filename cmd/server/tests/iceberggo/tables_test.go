@@ -1,5 +1,5 @@
 // These tests need iceberg-go. The metadata engine's other tests are in the root module.
-package tables_test
+package iceberggo
 
 import (
 	"context"
