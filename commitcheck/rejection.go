@@ -17,16 +17,6 @@ type Attempts struct {
 	IsConflict bool
 }
 
-// ConfirmsRefusal reports whether a client may delete the files of a commit that the catalog
-// rejected. Even a rejected first attempt needs this check, because gateways retry requests.
-//
-// load is as for [Request.Resolve], and may return a stale version of a table, as a replica would.
-// If an earlier attempt may have been applied, only a version newer than the writer's confirms the
-// rejection.
-func (r *Request) ConfirmsRefusal(attempts Attempts, load func(Change) (metadata []byte, err error)) (bool, error) {
-	return r.confirmsRejection(attempts, newTableLoader(load))
-}
-
 func (r *Request) confirmsRejection(attempts Attempts, load tableLoader) (bool, error) {
 	if !r.IsRecognizable() && !r.Start.IsZero() && attempts.MayHaveApplied {
 		return r.isOutdated(load)

@@ -41,10 +41,6 @@ func TestConfirmsRefusal(t *testing.T) {
 			if err != nil || found.ConfirmsRefusal(a) != c.want[i] {
 				t.Errorf("%s after %+v: Find(...).ConfirmsRefusal = %t, %v, want %t", name, a, found.ConfirmsRefusal(a), err, c.want[i])
 			}
-			got, err := request.ConfirmsRefusal(a, load)
-			if got != c.want[i] || err != nil {
-				t.Errorf("%s after %+v: ConfirmsRefusal = %t, %v, want %t", name, a, got, err, c.want[i])
-			}
 		}
 	}
 }
@@ -69,9 +65,8 @@ func TestStaleTableDoesNotConfirmRejection(t *testing.T) {
 			"after a rival append": {with(`"current-snapshot-id":31,"last-updated-ms":101`, table(3*step, first, second, snapshot(31, 20, 3*step))), true, true},
 		} {
 			for attempts, want := range map[commitcheck.Attempts]bool{{IsConflict: true}: c.afterConflict, {MayHaveApplied: true}: c.afterDoubt} {
-				got, err := request.ConfirmsRefusal(attempts, func(commitcheck.Change) ([]byte, error) { return []byte(c.metadata), nil })
-				if got != want || err != nil {
-					t.Errorf("%s, step %d, after %+v: ConfirmsRefusal = %t, %v, want %t", name, step, attempts, got, err, want)
+				if got := confirms(t, request, attempts, c.metadata); got != want {
+					t.Errorf("%s, step %d, after %+v: ConfirmsRefusal = %t, want %t", name, step, attempts, got, want)
 				}
 			}
 		}
@@ -81,7 +76,7 @@ func TestStaleTableDoesNotConfirmRejection(t *testing.T) {
 // confirms returns the result of ConfirmsRefusal. Empty metadata means that the table is missing.
 func confirms(t *testing.T, request *commitcheck.Request, attempts commitcheck.Attempts, metadata string) bool {
 	t.Helper()
-	isConfirmed, err := request.ConfirmsRefusal(attempts, func(commitcheck.Change) ([]byte, error) {
+	found, err := request.Find(func(commitcheck.Change) ([]byte, error) {
 		if metadata == "" {
 			return nil, nil
 		}
@@ -90,7 +85,7 @@ func confirms(t *testing.T, request *commitcheck.Request, attempts commitcheck.A
 	if err != nil {
 		t.Fatal(err)
 	}
-	return isConfirmed
+	return found.ConfirmsRefusal(attempts)
 }
 
 // The commit appends snapshot 30 to snapshot 20, after another branch used sequence number 3.

@@ -11,7 +11,10 @@ import (
 type Request struct {
 	// Changes contains one element per table.
 	Changes []Change
-	// Start is optional. A server can set it to decide more commits; see [Commit.CheckSince].
+	// Start is when the server began the first attempt, according to the clock that timestamps its
+	// metadata. It is optional, and decides requests that aren't recognizable: such a commit counts
+	// as applied if the table has changed since Start and all updates are in effect. It was not
+	// applied if no version of the table since Start can have resulted from it.
 	Start time.Time
 }
 

@@ -77,7 +77,9 @@ func TestIsInEffect(t *testing.T) {
 	}
 }
 
-func TestCheckSince(t *testing.T) {
+func TestResolveByTime(t *testing.T) {
+	request := parseRequest(t, commitOf("", setProperty))
+	request.Start = time.UnixMilli(100)
 	for members, want := range map[string]commitcheck.State{
 		`"last-updated-ms":99`:                                        commitcheck.NotApplied,
 		`"last-updated-ms":100,"properties":{"a":"1"}`:                commitcheck.Applied,
@@ -87,8 +89,9 @@ func TestCheckSince(t *testing.T) {
 		`"last-updated-ms":101`:                                       commitcheck.Unknown,
 		`"properties":{}`:                                             commitcheck.Unknown,
 	} {
-		if got, err := parse(t, setProperty).CheckSince([]byte(with(members, table(0))), time.UnixMilli(100)); err != nil || got.State != want {
-			t.Errorf("CheckSince with %s = %v, %v, want %v", members, got.State, err, want)
+		got, err := request.Resolve(func(commitcheck.Change) ([]byte, error) { return []byte(with(members, table(0))), nil })
+		if err != nil || got.State != want {
+			t.Errorf("Resolve with %s = %v, %v, want %v", members, got.State, err, want)
 		}
 	}
 }
@@ -114,10 +117,6 @@ func TestTimestampsDoNotDecideEveryCommit(t *testing.T) {
 		},
 	} {
 		request := parseRequest(t, c.commit)
-		if got, err := request.Changes[0].Commit.CheckSince(metadata, c.start); err != nil || got != c.want {
-			t.Errorf("%s: CheckSince = %+v, %v, want %+v", name, got, err, c.want)
-		}
-
 		request.Start = c.start
 		got, err := request.Resolve(func(commitcheck.Change) ([]byte, error) { return metadata, nil })
 		if err != nil || got.Result != c.want {

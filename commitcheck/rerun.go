@@ -76,23 +76,7 @@ func (c *Commit) IsSafeToRepeat() bool {
 	return false
 }
 
-// CheckSince is like [Commit.Check], but can also decide commits that aren't recognizable. start is
-// when the server began the first attempt, according to the clock that timestamps its metadata.
-//
-// Such a commit counts as applied if the table has changed since start and all updates are in
-// effect. It was not applied if no version of the table since start can have resulted from it.
-func (c *Commit) CheckSince(metadata []byte, start time.Time) (Result, error) {
-	if c.IsRecognizable() || start.IsZero() {
-		return c.Check(metadata)
-	}
-	t, err := parseTable(metadata)
-	if err != nil {
-		return Result{}, err
-	}
-	return c.checkByTime(t, start), nil
-}
-
-// checkByTime implements [Commit.CheckSince] for a commit that isn't recognizable.
+// checkByTime looks for a commit that isn't recognizable in t, as described at [Request.Start].
 func (c *Commit) checkByTime(t *table, start time.Time) Result {
 	if t.Updated == 0 || !c.isFor(t) {
 		return Result{}

@@ -54,7 +54,8 @@ func TestMissingTableDoesNotConfirmRejectedTransaction(t *testing.T) {
 	request := parseTransaction(t, changeTo("a", appendCommit(20, 10, 2)), changeTo("b", appendCommit(20, 10, 2)))
 	tables := map[string][]byte{"b": []byte(with(`"current-snapshot-id":21`, table(2, snapshot(21, 10, 2))))}
 	load := func(c commitcheck.Change) ([]byte, error) { return tables[c.Name], nil }
-	if got, err := request.ConfirmsRefusal(commitcheck.Attempts{MayHaveApplied: true}, load); err != nil || got {
+	found, err := request.Find(load)
+	if got := found.ConfirmsRefusal(commitcheck.Attempts{MayHaveApplied: true}); err != nil || got {
 		t.Errorf("ConfirmsRefusal = %t, %v, want false", got, err)
 	}
 }
