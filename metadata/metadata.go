@@ -8,8 +8,7 @@
 //
 // To commit to a table:
 //
-//  1. Call [Reader.LoadTableForCommit], or read the current metadata file yourself and call
-//     [LoadTable].
+//  1. Call [Reader.LoadTableForCommit].
 //  2. Call [ParseCommit] and [Commit.Apply].
 //  3. Call [Warehouse.Write], or write [File.Content] to [File.FileLocation] yourself.
 //  4. Store that location in your database, under a lock or with compare-and-swap.
@@ -26,14 +25,11 @@
 package metadata
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"sync/atomic"
 
 	"github.com/onceberg/onceberg/internal/metadata/compression"
-	"github.com/onceberg/onceberg/internal/metadata/storage"
-	"github.com/onceberg/onceberg/internal/work"
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
@@ -84,22 +80,4 @@ func parseRequest[T any](request any, parse func([]byte) (*T, error)) (_ *T, err
 		}
 	}
 	return parse(text)
-}
-
-// parseFile decompresses and parses a file that a client named.
-func parseFile[T any](location string, content []byte, parse func(string, []byte) (*T, error)) (*T, error) {
-	text, err := storage.Unpack(context.Background(), content, work.DefaultLimit)
-	if err != nil {
-		return nil, storage.ReadError(location, err)
-	}
-	return parse(location, text)
-}
-
-// loadFile decompresses and parses a file that the catalog stored.
-func loadFile[T any](location string, content []byte, parse func(string, []byte) (*T, error)) (*T, error) {
-	text, err := storage.Unpack(context.Background(), content, compression.MaxSize)
-	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", location, err)
-	}
-	return parse(location, text)
 }

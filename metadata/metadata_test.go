@@ -2,10 +2,13 @@ package metadata_test
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"testing"
+	"testing/fstest"
 
 	"github.com/onceberg/onceberg/internal/metadata/metadatatest"
 	"github.com/onceberg/onceberg/metadata"
@@ -38,6 +41,11 @@ func isStateUnknown(_ *metadata.Table, err error) bool {
 	return ok && response.Status == 500 && response.Type == runtime.TypeStateUnknown
 }
 
+// readerOf returns a Reader that finds content at every location.
+func readerOf(content []byte) *metadata.Reader {
+	return metadata.NewReader(func(context.Context, string) (fs.File, error) { return fstest.MapFS{"f": {Data: content}}.Open("f") })
+}
+
 func commitOf(format string, args ...any) *metadata.Commit {
 	return must(metadata.ParseCommit(fmt.Appendf(nil, `{"updates": [`+format+`]}`, args...)))
 }
@@ -54,10 +62,10 @@ func TestCompressedFiles(t *testing.T) {
 		"view-version": {"default-namespace": [], "representations": [{"type": "sql", "sql": "select 1", "dialect": "spark"}]}}`)
 	table, view := must(metadata.CreateTable(request, "/default")), must(metadata.CreateView(request, "/default"))
 	for _, files := range [][2]metadata.File{
-		{table.File, must(metadata.LoadTable("f", table.Content())).File},
-		{table.File, must(metadata.ParseTable("f", table.Content())).File},
-		{view.File, must(metadata.LoadView("f", view.Content())).File},
-		{view.File, must(metadata.ParseView("f", view.Content())).File},
+		{table.File, must(readerOf(table.Content()).LoadTable(t.Context(), "f")).File},
+		{table.File, must(readerOf(table.Content()).ParseTable(t.Context(), "f")).File},
+		{view.File, must(readerOf(view.Content()).LoadView(t.Context(), "f")).File},
+		{view.File, must(readerOf(view.Content()).ParseView(t.Context(), "f")).File},
 	} {
 		written, read := files[0], files[1]
 		if json.Valid(written.Content()) || !bytes.Equal(read.JSON(), written.JSON()) || read.Location() != "/own" || len(read.UUID()) != 36 {
@@ -75,9 +83,10 @@ func TestDamagedFiles(t *testing.T) {
 		metadatatest.WithSnapshots("/t", 1, 2)[:900],
 		[]byte(`{"location": "/t", "a": tru}`), append(metadatatest.WithSnapshots("/t", 1, 2), `, "config": {}`...),
 	} {
+		files := readerOf(content)
 		got := [...]int{
-			status(metadata.ParseTable("f", content)), status(metadata.ParseView("f", content)),
-			status(metadata.LoadTable("f", content)), status(metadata.LoadView("f", content)),
+			status(files.ParseTable(t.Context(), "f")), status(files.ParseView(t.Context(), "f")),
+			status(files.LoadTable(t.Context(), "f")), status(files.LoadView(t.Context(), "f")),
 		}
 		if got != [...]int{400, 400, 0, 0} {
 			t.Errorf("ParseTable, ParseView, LoadTable and LoadView of %q returned statuses %v, want [400 400 0 0]", content, got)

@@ -94,6 +94,9 @@ func NewReader(open func(ctx context.Context, location string) (fs.File, error))
 // LoadTable returns a stored table for the loadTable operation. If the file is missing, Iceberg's
 // Java client gets the 404 it has expected since version 1.11. Other clients get 503, because they
 // would take a 404 to mean that the table does not exist.
+//
+// Unlike [Reader.ParseTable], it skips validation against the table spec, which is faster and lets
+// a commit repair an invalid table.
 func (r *Reader) LoadTable(ctx context.Context, fileLocation string) (*Table, error) {
 	file, err := r.load(ctx, fileSlot{location: fileLocation}, storage.ExpectsNotFound(runtime.RequestHeader(ctx, storage.ClientHeader)))
 	return file.table, err
@@ -112,8 +115,8 @@ func (r *Reader) LoadView(ctx context.Context, fileLocation string) (*View, erro
 	return file.view, err
 }
 
-// ParseTable reads and validates the file named in a registerTable request, like the [ParseTable]
-// function.
+// ParseTable reads and validates the file named in a registerTable request. It accepts the files
+// that Iceberg's Java library can read, which may be compressed.
 func (r *Reader) ParseTable(ctx context.Context, fileLocation string) (*Table, error) {
 	text, err := r.readNew(ctx, fileLocation)
 	if err != nil {
@@ -123,8 +126,7 @@ func (r *Reader) ParseTable(ctx context.Context, fileLocation string) (*Table, e
 	return table.withReader(r), err
 }
 
-// ParseView reads and validates the file named in a registerView request, like the [ParseView]
-// function.
+// ParseView reads and validates the file named in a registerView request.
 func (r *Reader) ParseView(ctx context.Context, fileLocation string) (*View, error) {
 	text, err := r.readNew(ctx, fileLocation)
 	if err != nil {

@@ -81,7 +81,7 @@ func TestManyShortProperties(t *testing.T) {
 		request = fmt.Appendf(request, `,"%d":""`, i)
 	}
 	created := must(metadata.CreateTable(append(request, "}}"...), "/w/t"))
-	table := must(metadata.LoadTable("file", created.Content()))
+	table := must(readerOf(created.Content()).LoadTable(t.Context(), "file"))
 	if size := min(created.Size(), table.Size()); size < 100*count {
 		t.Errorf("the estimate is %d bytes", size)
 	}

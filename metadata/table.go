@@ -62,19 +62,6 @@ func CreateTable(request any, defaultLocation string) (*Table, error) {
 	return unwrittenTable(parsed.Build(cmp.Or(parsed.Location, defaultLocation), time.Now(), uuid.NewString))
 }
 
-// ParseTable parses the file named in a registerTable request, accepting the files that Iceberg's
-// Java library can read. content may be compressed, as long as decompression takes at most 128 MiB.
-// The caller must not modify it afterward.
-func ParseTable(fileLocation string, content []byte) (*Table, error) {
-	return newTable(parseFile(fileLocation, content, tables.ParseFile))
-}
-
-// LoadTable is like [ParseTable] for a file that the catalog has already stored. It skips
-// validation against the table spec, which is faster and lets a commit repair an invalid table.
-func LoadTable(fileLocation string, content []byte) (*Table, error) {
-	return loadFile(fileLocation, content, storedTable)
-}
-
 func storedTable(fileLocation string, text []byte) (*Table, error) {
 	if err := storage.CheckStored(fileLocation, text); err != nil {
 		return nil, err

@@ -47,16 +47,6 @@ func CreateView(request any, defaultLocation string) (*View, error) {
 	return unwrittenView(parsed.Build(cmp.Or(parsed.Location, defaultLocation), time.Now(), uuid.NewString))
 }
 
-// ParseView is like [ParseTable] for the file named in a registerView request.
-func ParseView(fileLocation string, content []byte) (*View, error) {
-	return newView(parseFile(fileLocation, content, views.ParseFile))
-}
-
-// LoadView is like [LoadTable] for a stored view.
-func LoadView(fileLocation string, content []byte) (*View, error) {
-	return loadFile(fileLocation, content, storedView)
-}
-
 func storedView(fileLocation string, text []byte) (*View, error) {
 	if err := storage.CheckStored(fileLocation, text); err != nil {
 		return nil, err

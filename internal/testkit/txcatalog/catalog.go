@@ -10,12 +10,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"maps"
 	"net/http"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/fstest"
 
 	_ "github.com/jackc/pgx/v5/stdlib" // the driver "pgx"
 
@@ -152,10 +154,21 @@ func loadTables(ctx context.Context, tx *sql.Tx, lock bool) (map[plaincatalog.Na
 		var location string
 		var content []byte
 		if err = rows.Scan(&name.Namespace, &name.Table, &location, &content); err == nil {
-			tables[name], err = metadata.ParseTable(location, content)
+			tables[name], err = parseTable(ctx, location, content)
 		}
 	}
 	return tables, errors.Join(err, rows.Err())
+}
+
+// parseTable parses the metadata file that a row stores.
+func parseTable(ctx context.Context, location string, content []byte) (*metadata.Table, error) {
+	open := func(_ context.Context, name string) (fs.File, error) {
+		if name != location { // the catalog keeps no earlier versions
+			return nil, fs.ErrNotExist
+		}
+		return fstest.MapFS{"f": {Data: content}}.Open("f")
+	}
+	return metadata.NewReader(open).ParseTable(ctx, location)
 }
 
 // storeTable upserts a table's row, or deletes it if table is nil.
