@@ -38,7 +38,7 @@ const baselineHeader = `# Results of conform. A run fails if a case has a worse 
 # Create this file again with --write-baseline.
 `
 
-// ReadBaseline reads a file written by WriteBaseline. It accepts the encodings and line endings
+// ReadBaseline reads a file written by [Baseline.Write]. It accepts the encodings and line endings
 // that common editors produce.
 func ReadBaseline(r io.Reader) (Baseline, error) {
 	content, err := io.ReadAll(r)
@@ -90,13 +90,6 @@ func isBaselineEntry(fields []string) bool {
 // how it failed.
 func isCoverageSymptom(symptom string) bool {
 	return symptom == runner.Complete || strings.HasPrefix(symptom, runner.Untested)
-}
-
-// WriteBaseline writes a baseline file with the results of the run.
-func (r *Report) WriteBaseline(w io.Writer) error {
-	b := Baseline{}
-	b.Update(r)
-	return b.Write(w)
 }
 
 // Update replaces the entries for cases that the run evaluated. It keeps those for cases that were

@@ -106,9 +106,6 @@ func (r *EngineReport) WriteHTML(w io.Writer) error { return r.content().WriteHT
 // WriteJUnit writes the report as JUnit XML, with a test for each fault.
 func (r *EngineReport) WriteJUnit(w io.Writer) error { return r.content().WriteJUnit(w) }
 
-// Command returns the write command as a single line.
-func (r *EngineReport) Command() string { return strings.Join(r.Write, " ") }
-
 // Summary returns the outcome and the finding.
 func (r EngineResult) Summary() string {
 	if r.Finding == "" {
@@ -120,9 +117,9 @@ func (r EngineResult) Summary() string {
 // content converts the report to its renderable form, with all verdicts computed.
 func (r *EngineReport) content() *render.EngineReport {
 	return &render.EngineReport{
-		Catalog: r.Catalog, Command: r.Command(), Conclusion: r.Conclusion(), ExitCode: r.ExitCode(), Started: r.Started,
-		Duration: r.Duration, Results: rest.Map(r.Results, EngineResult.content), Leftovers: r.Leftovers, Interrupted: r.Interrupted,
-		NoSecondAppend: r.NoSecondAppend,
+		Catalog: r.Catalog, Command: strings.Join(r.Write, " "), Conclusion: r.Conclusion(), ExitCode: r.ExitCode(),
+		Started: r.Started, Duration: r.Duration, Results: rest.Map(r.Results, EngineResult.content), Leftovers: r.Leftovers,
+		Interrupted: r.Interrupted, NoSecondAppend: r.NoSecondAppend,
 	}
 }
 

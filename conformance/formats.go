@@ -47,7 +47,7 @@ func (r *Report) WriteJSON(w io.Writer) error {
 		SameErrors []render.SameError `json:"same_errors,omitempty"`
 		Findings   [][]string         `json:"findings,omitempty"` // case names, grouped by probable cause
 		*Report
-	}{r.Summary(), r.Grades(), r.Causes(), content.SameErrors(), rest.Map(content.Findings(), render.Names), r})
+	}{r.Summary(), r.Grades(), r.rootCauses(), content.SameErrors(), rest.Map(content.Findings(), render.Names), r})
 }
 
 // WriteCases lists Run's cases as text.
@@ -68,16 +68,14 @@ func (r *Report) content() *render.Report {
 	case CatalogSuite:
 		c.Title, c.OwnCases = "Iceberg REST catalog conformance", true
 	default:
-		c.Causes = r.Causes()
+		c.Causes = r.rootCauses()
 	}
 	for _, g := range r.Grades() {
 		c.Grades = append(c.Grades, render.Grade{
 			Name: g.Name, Status: string(g.Status), Line: g.format(r.knownNote(g)), Fail: g.Fail, Total: g.Total, Coverage: g.Coverage,
 		})
 	}
-	for _, n := range r.Notes() {
-		c.Notes = append(c.Notes, render.Note{Status: string(n.Status), Finding: n.Finding, Cases: n.Cases})
-	}
+	c.Notes = r.notes()
 	for _, op := range r.Operations {
 		c.Operations = append(c.Operations, render.Operation{ID: op.ID, Method: op.Method, Path: op.Path, Advertised: op.Advertised})
 	}

@@ -18,7 +18,6 @@ import (
 // Defaults for Options.
 const (
 	DefaultDuplicates   = 8
-	DefaultParallel     = runner.NearParallel
 	DefaultTimeout      = 30 * time.Second
 	DefaultRetryTimeout = 30 * time.Second
 	DefaultPause        = 45 * time.Second
@@ -36,8 +35,8 @@ type Options struct {
 	Keep bool
 	// Duplicates is the number of concurrent requests in a case. In Run, they share a key.
 	Duplicates int
-	// Parallel is the number of cases to run concurrently. By default it starts at DefaultParallel,
-	// grows up to 64 if latency is high, and shrinks if the server throttles requests.
+	// Parallel is the number of cases to run concurrently. By default it starts at 4, grows up to
+	// 64 if latency is high, and shrinks if the server throttles requests.
 	Parallel int
 	// Timeout is how long to wait for a response.
 	Timeout time.Duration

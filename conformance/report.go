@@ -334,6 +334,3 @@ func (r *Report) caseOf(result Result) Case {
 	}
 	return Case{}
 }
-
-// Symbol returns the character that represents the result in a table.
-func (r Result) Symbol() string { return r.content().Symbol() }

@@ -241,10 +241,12 @@ func TestBaseline(t *testing.T) {
 	problem := func(id string, s conformance.Status) conformance.Result {
 		return conformance.Result{Operation: "createTable", Case: id, Level: conformance.Must, Status: s}
 	}
-	written := written(t, (&conformance.Report{Results: []conformance.Result{
+	baseline := conformance.Baseline{}
+	baseline.Update(&conformance.Report{Results: []conformance.Result{
 		problem("replay", conformance.Fail), problem("refusal", conformance.Inconclusive),
 		problem("undone", conformance.Pass), problem("etag", conformance.Skipped),
-	}}).WriteBaseline)
+	}})
+	written := written(t, baseline.Write)
 	for name, test := range map[string]struct {
 		results  []conformance.Result
 		exitCode int

@@ -168,10 +168,10 @@ func (r *Report) wasDeniedTable(operation string) bool {
 	})
 }
 
-// Causes returns one sentence for each root cause shared by many failed or inconclusive cases. For
-// the catalog and cluster suites, it returns findings common to several cases. Those are not
+// rootCauses returns one sentence for each root cause shared by many failed or inconclusive cases.
+// For the catalog and cluster suites, it returns findings common to several cases. Those are not
 // necessarily the most important bugs, so they appear only in the JSON report.
-func (r *Report) Causes() (causes []string) {
+func (r *Report) rootCauses() (causes []string) {
 	if r.Suite == CatalogSuite || r.Suite == ClusterSuite {
 		return r.catalogCauses()
 	}
@@ -204,7 +204,7 @@ func (r *Report) Causes() (causes []string) {
 	return causes
 }
 
-// hasRootCause reports whether Causes explains the result.
+// hasRootCause reports whether rootCauses explains the result.
 func (r *Report) hasRootCause(result Result) bool {
 	return slices.ContainsFunc(r.Operations, func(op Operation) bool {
 		return op.ID == result.Operation &&
@@ -212,18 +212,11 @@ func (r *Report) hasRootCause(result Result) bool {
 	})
 }
 
-// Note explains why cases were skipped, or remarks on passing cases.
-type Note struct {
-	Status  Status
-	Finding string
-	Cases   []string // as OPERATION/CASE
-}
-
-// Notes returns the findings of skipped and passed cases. Cases with the same finding share a Note.
-func (r *Report) Notes() (notes []Note) {
+// notes returns the findings of skipped and passed cases. Cases with the same finding share a note.
+func (r *Report) notes() (notes []render.Note) {
 	for _, same := range render.GroupBy(r.Results, func(result Result) string { return fmt.Sprint(result.Status, result.LostFeature, result.Finding) }) {
 		if first := same[0]; first.Finding != "" && !first.LostFeature && first.Status != Fail && first.Status != Inconclusive {
-			notes = append(notes, Note{first.Status, first.Finding, rest.Map(same, Result.name)})
+			notes = append(notes, render.Note{Status: string(first.Status), Finding: first.Finding, Cases: rest.Map(same, Result.name)})
 		}
 	}
 	return notes

@@ -62,7 +62,7 @@ func TestKnownRaceDoesNotHideDeterministicFailure(t *testing.T) {
 				return report
 			}
 			var file bytes.Buffer
-			run(race, "").WriteBaseline(&file)
+			writeBaseline(&file, run(race, ""))
 			if r := run(race, file.String()).Results[0]; !r.Known {
 				t.Errorf("the race is not known: %s: %s %q", r.Status, r.Finding, r.Symptoms)
 			}
@@ -71,4 +71,11 @@ func TestKnownRaceDoesNotHideDeterministicFailure(t *testing.T) {
 			}
 		})
 	}
+}
+
+// writeBaseline writes a baseline file with the results of a run.
+func writeBaseline(file *bytes.Buffer, report *conformance.Report) error {
+	baseline := conformance.Baseline{}
+	baseline.Update(report)
+	return baseline.Write(file)
 }

@@ -87,7 +87,7 @@ func TestBaselineDoesNotHideRegressions(t *testing.T) {
 	} {
 		options := conformance.Options{Only: []string{test.only}}
 		var file bytes.Buffer
-		err := runCatalog(t, startCatalog(t, catalog, test.before), options).WriteBaseline(&file)
+		err := writeBaseline(&file, runCatalog(t, startCatalog(t, catalog, test.before), options))
 		if err == nil {
 			options.Baseline, err = conformance.ReadBaseline(&file)
 		}
