@@ -92,13 +92,13 @@ func (r *router) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 		handler.ServeHTTP(w, request)
 		return
 	}
-	status := http.StatusNotFound
-	if len(allowed) > 0 {
-		status = http.StatusMethodNotAllowed
-		slices.Sort(allowed)
-		w.Header().Set("Allow", strings.Join(slices.Compact(allowed), ", "))
+	if len(allowed) == 0 {
+		runtime.WriteError(w, request, runtime.RouteNotFound(request))
+		return
 	}
-	runtime.WriteError(w, request, RouterError(request, status, "", nil))
+	slices.Sort(allowed)
+	w.Header().Set("Allow", strings.Join(slices.Compact(allowed), ", "))
+	runtime.WriteError(w, request, runtime.Errorf(http.StatusMethodNotAllowed, "", "%s", entry.MethodNotAllowed(request)))
 }
 
 // find returns the handler for the remaining segments of a path. If the path exists but not the
@@ -122,19 +122,4 @@ func (n *node) find(segments []string, method string, allowed *[]string) http.Ha
 		return nil
 	}
 	return n.parameter.find(segments[1:], method, allowed)
-}
-
-// RouterError returns the error response for an error from a router or middleware.
-func RouterError(r *http.Request, status int, message string, cause error) *runtime.Error {
-	if status == http.StatusNotFound {
-		return runtime.RouteNotFound(r)
-	}
-	if status == http.StatusMethodNotAllowed {
-		message = "Method not allowed: " + r.Method + " " + r.URL.Path
-	} else if message == "" || status >= http.StatusInternalServerError {
-		message = http.StatusText(status)
-	}
-	err := runtime.Errorf(status, "", "%s", message)
-	err.Cause = cause
-	return err
 }

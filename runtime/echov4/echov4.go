@@ -29,7 +29,7 @@ func HandleError(err error, c echo.Context) {
 		return
 	}
 	if status, message := statusOf(err); status != 0 {
-		err = codec.RouterError(c.Request(), status, message, err)
+		err = mount.RouterError(c.Request(), status, message, err)
 	}
 	runtime.WriteError(c.Response(), c.Request(), err)
 }

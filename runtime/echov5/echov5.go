@@ -27,7 +27,7 @@ func HandleError(c *echo.Context, err error) {
 	}
 	if status := echo.StatusCode(err); status != 0 {
 		_, message := statusOf(err)
-		err = codec.RouterError(c.Request(), status, message, err)
+		err = mount.RouterError(c.Request(), status, message, err)
 	}
 	runtime.WriteError(c.Response(), c.Request(), err)
 }

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/runtime"
-	"github.com/onceberg/onceberg/runtime/codec"
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
@@ -97,7 +96,7 @@ func (f *failure) replacementBy(r *http.Request, later error) *runtime.Error {
 	case status < http.StatusBadRequest, status == ownStatus, status == f.status, status == f.routedStatus():
 		return nil
 	case isTimeout(status):
-		return codec.RouterError(r, status, message, nil) // the guard already logged the cause
+		return RouterError(r, status, message, nil) // the guard already logged the cause
 	case isRead:
 		return statusError(r, ownerAPI, status, message, nil)
 	}
