@@ -1,5 +1,6 @@
 // Package jsonread reads JSON values and validates their syntax in a single pass. [Reader] is the
-// low-level scanner, and [Decoder] builds on it to extract selected fields.
+// low-level scanner, and [Decoder] builds on it to extract selected fields. [AppendCanonical]
+// compares texts by value.
 //
 // Unlike encoding/json's decoders, a Reader can backtrack, which unions need in order to try a
 // value against each variant in turn. go-faster/jx is no faster, and it accepts invalid UTF-8 and

@@ -11,7 +11,6 @@ import (
 
 	"github.com/onceberg/onceberg/internal/jsonread"
 	"github.com/onceberg/onceberg/runtime/internal/gotype"
-	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
 // Unmarshal decodes JSON into a generated model. Unlike encoding/json, it matches property names
@@ -38,7 +37,7 @@ func decodeAs(text []byte, shape *linkedShape, t *gotype.Type, dest reflect.Valu
 	d := newDecoder(text)
 	err := d.readValue(shape, t, dest, false)
 	if err != nil || !d.Done() {
-		if syntax := jsoncodec.Validate(text); syntax != nil {
+		if syntax := jsonread.Validate(text); syntax != nil {
 			return &shapeError{problem: "is " + syntax.Error()}
 		}
 	}

@@ -12,7 +12,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/onceberg/onceberg/internal/jsonread"
-	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
 // Limit is a JSON Schema keyword that constrains values, such as maxLength. It ignores types that
@@ -171,7 +170,7 @@ func enumCheck(array string) limitCheck {
 		if spellings[string(v.json)] {
 			return true
 		}
-		form, _ := jsoncodec.AppendCanonical(nil, v.json)
+		form, _ := jsonread.AppendCanonical(nil, v.json)
 		return forms[string(form)]
 	})
 }
@@ -201,7 +200,7 @@ func visitElements(array []byte, visit func(element, form []byte)) {
 	for more := r.Peek() == '[' && r.Open(']'); more; more = r.More(']') {
 		start := r.Offset()
 		r.Skip()
-		form, _ = jsoncodec.AppendCanonical(form[:0], r.Since(start))
+		form, _ = jsonread.AppendCanonical(form[:0], r.Since(start))
 		visit(r.Since(start), form)
 	}
 }

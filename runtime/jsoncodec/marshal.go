@@ -1,5 +1,5 @@
-// Package jsoncodec encodes JSON the way Iceberg clients expect ([Marshal]), and compares JSON
-// texts by value ([AppendCanonical]).
+// Package jsoncodec encodes JSON the way Iceberg clients expect. Applications need only
+// [Marshal].
 package jsoncodec
 
 import (

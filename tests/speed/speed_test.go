@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/onceberg/onceberg/runtime/jsoncodec"
+	"github.com/onceberg/onceberg/internal/jsonread"
 )
 
 // BenchmarkHandlers reports the CPU time and allocations per request, from the router to the
@@ -139,8 +139,8 @@ func (op operation) measure(b *testing.B, s setup) (microseconds, allocations fl
 }
 
 func (op operation) checkResponse(b *testing.B, s setup, w *responseWriter) {
-	got, _ := jsoncodec.AppendCanonical(nil, w.Bytes())
-	want, _ := jsoncodec.AppendCanonical(nil, []byte(op.response))
+	got, _ := jsonread.AppendCanonical(nil, w.Bytes())
+	want, _ := jsonread.AppendCanonical(nil, []byte(op.response))
 	if w.status != http.StatusOK || !bytes.Equal(got, want) {
 		b.Fatalf("%s returned %d %s, want 200 %s", s.name, w.status, w.Bytes(), op.response)
 	}

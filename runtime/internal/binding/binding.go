@@ -16,7 +16,7 @@ import (
 )
 
 // The hash version is appended to store.Binding.Operation. Records from before versioning have a
-// version 1 or 2 hash. Any change to the hash, including to jsoncodec.AppendCanonical, requires a
+// version 1 or 2 hash. Any change to the hash, including to jsonread.AppendCanonical, requires a
 // new version.
 const (
 	versionPrefix = " hash="

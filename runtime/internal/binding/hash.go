@@ -10,9 +10,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/onceberg/onceberg/internal/jsonread"
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/internal/pathmatch"
-	"github.com/onceberg/onceberg/runtime/jsoncodec"
 	"github.com/onceberg/onceberg/store"
 )
 
@@ -35,7 +35,7 @@ func (r *Request) hash(version string, body []byte) store.Hash {
 	var canonical []byte
 	ok := false
 	if len(body) > 0 && httpmsg.IsJSON(r.HTTP.Header) {
-		canonical, ok = jsoncodec.AppendCanonical(make([]byte, 0, min(len(body), 4<<10)), body)
+		canonical, ok = jsonread.AppendCanonical(make([]byte, 0, min(len(body), 4<<10)), body)
 	}
 	if ok {
 		h.addBytes("JSON", canonical)

@@ -11,8 +11,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/onceberg/onceberg/internal/jsonread"
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
-	"github.com/onceberg/onceberg/runtime/jsoncodec"
 	"github.com/onceberg/onceberg/store"
 )
 
@@ -42,7 +42,7 @@ func (r *Request) hashV1() store.Hash {
 	if len(r.Body) == 0 {
 		return sha256.Sum256(append(out, 'E'))
 	}
-	if httpmsg.IsJSON(r.HTTP.Header) && jsoncodec.Validate(r.Body) == nil {
+	if httpmsg.IsJSON(r.HTTP.Header) && jsonread.Validate(r.Body) == nil {
 		c := canonicalV1{tokens: json.NewDecoder(bytes.NewReader(r.Body))}
 		c.tokens.UseNumber()
 		if value := c.value(1); !c.tooDeep {

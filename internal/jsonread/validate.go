@@ -1,19 +1,17 @@
-package jsoncodec
+package jsonread
 
 import (
 	"encoding/json"
 	"errors"
 	"fmt"
 	"unicode/utf8"
-
-	"github.com/onceberg/onceberg/internal/jsonread"
 )
 
 // Validate returns an error unless text is a single UTF-8 JSON value. It also rejects unpaired
 // surrogates such as "\ud800", which encoding/json would replace with U+FFFD, making different
 // texts compare equal.
 func Validate(text []byte) error {
-	if jsonread.Valid(text) {
+	if Valid(text) {
 		return nil
 	}
 	if !utf8.Valid(text) {
@@ -31,6 +29,6 @@ func Validate(text []byte) error {
 
 // Unquote decodes a valid JSON string. The argument must include the quotes.
 func Unquote(quoted []byte) string {
-	r := jsonread.NewLenient(quoted)
+	r := NewLenient(quoted)
 	return string(r.Text())
 }

@@ -1,4 +1,4 @@
-package jsoncodec_test
+package jsonread_test
 
 import (
 	"crypto/sha256"
@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/onceberg/onceberg/runtime/jsoncodec"
+	"github.com/onceberg/onceberg/internal/jsonread"
 )
 
 // Records store a hash of the canonical form, so the form is the same in every release.
@@ -15,7 +15,7 @@ func TestCanonicalFormIsStable(t *testing.T) {
 	all := sha256.New()
 	for size := range 600 {
 		text, list := strings.Repeat("x", size), strings.Repeat(`1.50,["\u00fc\n"],{"b":null,"a":-0},`, size/8)
-		form, ok := jsoncodec.AppendCanonical([]byte("start"), fmt.Appendf(nil,
+		form, ok := jsonread.AppendCanonical([]byte("start"), fmt.Appendf(nil,
 			`[%[1]q,{"z":%[1]q,"l":[%[2]s%[1]q,true],"z":{"n":{%[1]q:[[%[1]q]]}},"e":[],"n":1%[3]s},%[2]s{}]`,
 			text, list, strings.Repeat("7", size)))
 		if !ok {

@@ -1,4 +1,4 @@
-package jsoncodec
+package jsonread
 
 import (
 	"bytes"
@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/onceberg/onceberg/internal/jsonread"
 )
 
 // AppendCanonical appends the canonical form of JSON text to out. Two texts have the same form if
@@ -20,7 +18,7 @@ import (
 // The form is meant for hashing and comparison, and is not JSON. If Validate would reject text,
 // AppendCanonical returns out unchanged and false.
 func AppendCanonical(out, text []byte) (result []byte, ok bool) {
-	c := canonicalizer{Reader: jsonread.New(text), properties: make([]property, 0, 16)}
+	c := canonicalizer{Reader: New(text), properties: make([]property, 0, 16)}
 	result = c.appendValue(slices.Grow(out, min(len(text), 4*maxUnhashedValue)), nil)
 	if !c.Done() {
 		return out, false
@@ -34,7 +32,7 @@ func AppendCanonical(out, text []byte) (result []byte, ok bool) {
 const maxUnhashedValue = 512
 
 type canonicalizer struct {
-	jsonread.Reader
+	Reader
 	properties []property // of all open objects
 	unsorted   []byte     // a buffer for sorting
 }

@@ -1,4 +1,4 @@
-package jsoncodec_test
+package jsonread_test
 
 import (
 	"bytes"
@@ -9,13 +9,13 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/onceberg/onceberg/runtime/jsoncodec"
+	"github.com/onceberg/onceberg/internal/jsonread"
 )
 
 // canonical returns the canonical form of a valid text.
 func canonical(t rapid.TB, text string) string {
 	t.Helper()
-	form, ok := jsoncodec.AppendCanonical(nil, []byte(text))
+	form, ok := jsonread.AppendCanonical(nil, []byte(text))
 	if !ok {
 		t.Fatalf("AppendCanonical(%.200s) failed, want success", text)
 	}
@@ -78,7 +78,7 @@ func TestAppendCanonicalRejectsInvalid(t *testing.T) {
 		"\"\xff\"", "\"\\n\xff\"", "\"\xff\\n\"", `1 2`, `{} {}`, "\ufeff{}", nested(maxDepth + 1), `'a'`, `[1]x`,
 		`"\ud83d"`, `"\uDE00"`, `"\ud83d\ud83d"`, `"\ude00\ud83d"`, `"\ud83d\n"`, `{"\ud83dx":1}`,
 	} {
-		if form, ok := jsoncodec.AppendCanonical([]byte("before"), []byte(text)); ok || string(form) != "before" {
+		if form, ok := jsonread.AppendCanonical([]byte("before"), []byte(text)); ok || string(form) != "before" {
 			t.Errorf("AppendCanonical(%.40q) = %q, %t, want the buffer unchanged and false", text, form, ok)
 		}
 	}
@@ -195,8 +195,8 @@ func FuzzAppendCanonical(f *testing.F) {
 		f.Add([]byte(text))
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
-		form, ok := jsoncodec.AppendCanonical(nil, text)
-		if ok != (jsoncodec.Validate(text) == nil) || ok && !json.Valid(text) {
+		form, ok := jsonread.AppendCanonical(nil, text)
+		if ok != (jsonread.Validate(text) == nil) || ok && !json.Valid(text) {
 			t.Fatalf("AppendCanonical(%q) reported %t, want it to agree with Validate and accept only valid JSON", text, ok)
 		}
 		if !ok {
