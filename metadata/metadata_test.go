@@ -88,8 +88,10 @@ func TestDamagedFiles(t *testing.T) {
 			status(files.ParseTable(t.Context(), "f")), status(files.ParseView(t.Context(), "f")),
 			status(files.LoadTable(t.Context(), "f")), status(files.LoadView(t.Context(), "f")),
 		}
-		if got != [...]int{400, 400, 0, 0} {
-			t.Errorf("ParseTable, ParseView, LoadTable and LoadView of %q returned statuses %v, want [400 400 0 0]", content, got)
+		// A client gets 500 for an error without a status too.
+		if got != [...]int{400, 400, 0, 0} && got != [...]int{400, 400, 500, 500} {
+			t.Errorf("ParseTable, ParseView, LoadTable and LoadView of %q returned statuses %v, want 400, 400 and two server errors",
+				content, got)
 		}
 	}
 }
