@@ -8,10 +8,14 @@ import (
 	"regexp"
 	"slices"
 
+	"go.yaml.in/yaml/v4"
 	"golang.org/x/mod/module"
 
+	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/internal/setting"
 	"github.com/onceberg/onceberg/generator/plan"
+	"github.com/onceberg/onceberg/internal/codegen/errorlist"
+	"github.com/onceberg/onceberg/internal/textfile"
 )
 
 // ConfigFile is the name of the configuration file that gen reads from the working directory.
@@ -128,6 +132,53 @@ func ReadConfig(path string) (Config, error) {
 		}
 	}
 	return c, nil
+}
+
+// readYAML decodes a file with [DecodeSettings].
+func readYAML(path string, into any) error {
+	text, err := textfile.Read(path)
+	if err != nil {
+		return err
+	}
+	if err := DecodeSettings(text, into); err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	return nil
+}
+
+// maxEntries leaves room for a summary of every operation and schema in the largest specs.
+const maxEntries = 200_000
+
+var numberOrBool = regexp.MustCompile(`^(?i:\d+|true|false)$`)
+
+// DecodeSettings decodes YAML into the struct or map that into points to. The error has one line
+// per unknown key or mistyped value.
+func DecodeSettings(text string, into any) error {
+	if err := textfile.CheckEntries(text, maxEntries); err != nil {
+		return err
+	}
+	root, syntax := document.DecodeYAML([]byte(text))
+	if syntax != nil {
+		return fmt.Errorf("line %d: %s", syntax.Line, syntax.Problem)
+	}
+	if root == nil {
+		return nil
+	}
+	// Templating tools tend to quote numbers and booleans. Unquoted, they still decode into strings.
+	for _, n := range root.Content {
+		if numberOrBool.MatchString(n.Value) {
+			n.Tag, n.Style = "", 0
+		}
+	}
+	err := root.Load(into, yaml.WithV3Defaults(), yaml.WithKnownFields())
+	if list, ok := errors.AsType[*yaml.LoadErrors](err); ok {
+		var problems []error
+		for _, e := range list.Errors {
+			problems = append(problems, fmt.Errorf("line %d: %s", e.Mark.Line, e.Message))
+		}
+		return errorlist.Join(problems...)
+	}
+	return err
 }
 
 var headerName = regexp.MustCompile("^[A-Za-z0-9!#$%&'*+.^_`|~-]+$")

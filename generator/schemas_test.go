@@ -101,7 +101,7 @@ func TestSchemasWithGoTypes(t *testing.T) {
 		"values without quotes":             {`N1 nullable.Nullable[int64]|= "089"`, "A: {required: [1], properties: {1: {type: [integer, null], maximum: 0x1F}, p: {enum: [089]}}}"},
 		"examples and descriptions": {
 			"type A struct", "A: {description: {$ref: none.md}, example: {a: 1, a: !!binary AA==, ~: 1e999}, examples: {$ref: 'http://example.invalid'}, properties: {p: {@S}}}",
-			"S: {type: string, title: [1], description: \"\xe9 \x07 \\0 \\ufeff\", example: \"\\0\", externalDocs: 1}",
+			"S: {type: string, title: [1], description: \"\\a \\0 \\ufeff\", example: \"\\0\", externalDocs: 1}",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

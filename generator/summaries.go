@@ -2,11 +2,8 @@ package generator
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/onceberg/onceberg/generator/document"
-	"github.com/onceberg/onceberg/internal/codegen/yamlsettings"
-	"github.com/onceberg/onceberg/internal/textfile"
 )
 
 func (c Config) usesDescriptions() bool { return c.DocComments == FromSpec || c.DocComments == "" }
@@ -42,19 +39,6 @@ func (c Config) replaceDescriptions(d *document.Document) error {
 		if text := summaries.Schemas[name]; text != "" && !schema.Has("$ref") {
 			schema.Set("description", document.NewString(text))
 		}
-	}
-	return nil
-}
-
-// readYAML decodes a YAML file into a struct, rejecting unknown keys.
-func readYAML(path string, into any) error {
-	text, err := textfile.Read(path)
-	if err != nil {
-		return err
-	}
-	valid := strings.ToValidUTF8(text, "\ufffd") // comments may use another encoding
-	if err := yamlsettings.Decode(valid, into); err != nil {
-		return fmt.Errorf("%s: %w", path, err)
 	}
 	return nil
 }

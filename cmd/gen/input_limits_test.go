@@ -70,8 +70,8 @@ func TestHeavyDataFileUnderTheSizeLimit(t *testing.T) {
 	for want, args := range map[string][]string{
 		"dense.yaml: the input exceeds the limit of 3000000": {"--spec", dense},
 		"rows.yaml: the input exceeds the limit of 200000":   {"--config", rows},
-		"rows.yaml: not an OpenAPI spec":                     {"--spec", rows},
-		"rows.yaml: not an OpenAPI Overlay":                  {"--spec", payments, "--overlays", rows},
+		"rows.yaml:1:1: not an OpenAPI spec":                 {"--spec", rows},
+		"rows.yaml:1:1: an overlay must be":                  {"--spec", payments, "--overlays", rows},
 	} {
 		if r := gen("", append(args, "report")...); r.code != exitError || !strings.Contains(r.stderr, want) {
 			t.Errorf("got %+v, want %q", r, want)

@@ -1,8 +1,8 @@
 package main
 
 import (
+	"github.com/onceberg/onceberg/generator"
 	"github.com/onceberg/onceberg/generator/plan"
-	"github.com/onceberg/onceberg/internal/codegen/yamlsettings"
 )
 
 // rulesFlag implements --rules, which takes the same YAML as the rules setting.
@@ -12,4 +12,4 @@ func (*rulesFlag) String() string { return "" }
 
 func (*rulesFlag) Type() string { return "yaml" }
 
-func (r *rulesFlag) Set(text string) error { return yamlsettings.Decode(text, r) }
+func (r *rulesFlag) Set(text string) error { return generator.DecodeSettings(text, r) }

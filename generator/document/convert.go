@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 )
 
 const (
@@ -61,11 +61,7 @@ func (c *converter) convert(y *yaml.Node, depth int) *Node {
 		// JSON has no dates, and no numbers like 089. normalize converts such strings where OpenAPI
 		// requires a number.
 		n.Kind = String
-		n.Text = strings.ReplaceAll(y.Value, string(unreadable), "\ufffd")
-		if n.Text != y.Value {
-			n.setLoadError("the text is not valid UTF-8 or contains a control character")
-		}
-		n.Text = strings.ReplaceAll(n.Text, spacedColon, ":")
+		n.Text = strings.ReplaceAll(y.Value, spacedColon, ":")
 	default:
 		n.setLoadError("the YAML tag %s is not supported", tag)
 	}

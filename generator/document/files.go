@@ -46,7 +46,7 @@ func (f *files) read(path string) (*Node, error) {
 	if !known {
 		file, known = f.byName[realPath(path)]
 		if !known {
-			file.root, file.err = readFile(path, anyFile)
+			file.root, file.err = readFile(path)
 		}
 		f.byName[path] = file
 		f.byName[realPath(path)] = file
@@ -54,7 +54,7 @@ func (f *files) read(path string) (*Node, error) {
 	return file.root, file.err
 }
 
-func readFile(path string, kind fileKind) (*Node, error) {
+func readFile(path string) (*Node, error) {
 	// Reading a device or a pipe may never end.
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
 		return nil, fmt.Errorf("%s is not a regular file", path)
@@ -63,7 +63,7 @@ func readFile(path string, kind fileKind) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	root, loadErr := parseFile(path, data, kind)
+	root, loadErr := parseFile(path, data)
 	if loadErr != nil {
 		return nil, loadErr
 	}

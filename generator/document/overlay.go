@@ -27,7 +27,7 @@ type overlayState struct {
 
 // applyOverlay applies an overlay file's actions in order.
 func (d *Document) applyOverlay(path string) error {
-	root, err := readFile(path, overlayFile)
+	root, err := readFile(path)
 	if loadErr, ok := errors.AsType[*Error](err); ok { // it names the file, but calls it a spec
 		loadErr.Problem = strings.Replace(loadErr.Problem, "the spec", "the overlay", 1)
 		return loadErr

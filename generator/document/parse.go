@@ -8,16 +8,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"regexp"
 	"slices"
 	"strconv"
-	"strings"
-	"unicode"
+	"unicode/utf8"
 
-	"go.yaml.in/yaml/v3"
-
-	"github.com/onceberg/onceberg/internal/yamlhint"
+	"go.yaml.in/yaml/v4"
 )
 
 // Document is an OpenAPI spec.
@@ -37,7 +33,7 @@ type Document struct {
 // Parse parses a single YAML or JSON file. It rejects duplicate keys and values that JSON can't
 // represent. Every error is an *Error.
 func Parse(file string, data []byte) (*Document, error) {
-	d, err := parseDocument(file, data, anyFile)
+	d, err := parseDocument(file, data)
 	if err != nil {
 		return nil, err
 	}
@@ -60,7 +56,7 @@ func Load(file string, data []byte) (d *Document, warnings []*Error, err error) 
 // order. An invalid overlay is an error, whereas a target that matches nothing is only recorded in
 // Document.UnmatchedTargets.
 func LoadWithOverlays(file string, data []byte, overlays []string) (d *Document, warnings []*Error, err error) {
-	if d, err = parseDocument(file, data, specFile); err != nil {
+	if d, err = parseDocument(file, data); err != nil {
 		return nil, nil, err
 	}
 	for _, overlay := range overlays {
@@ -80,8 +76,8 @@ func LoadWithOverlays(file string, data []byte, overlays []string) (d *Document,
 }
 
 // parseDocument parses a spec's main file. Its nodes may carry load errors.
-func parseDocument(file string, data []byte, kind fileKind) (*Document, error) {
-	root, err := parseFile(file, data, kind)
+func parseDocument(file string, data []byte) (*Document, error) {
+	root, err := parseFile(file, data)
 	if err != nil {
 		return nil, err
 	}
@@ -94,25 +90,10 @@ func parseDocument(file string, data []byte, kind fileKind) (*Document, error) {
 }
 
 // parseFile parses one of a spec's files. Its nodes may carry load errors.
-func parseFile(file string, data []byte, kind fileKind) (*Node, *Error) {
+func parseFile(file string, data []byte) (*Node, *Error) {
 	text, err := decodeText(file, data)
 	if err != nil {
 		return nil, err
-	}
-	root, err := parseText(file, text, kind)
-	// A small page can be valid YAML, usually one long string.
-	if !kind.matches(root) && htmlStart.MatchString(text) {
-		return nil, &Error{File: file, Problem: "the file is HTML, not YAML or JSON; download the raw file instead of its web page"}
-	}
-	return root, err
-}
-
-// htmlStart matches a web page's first tag, which may follow comments or an XML declaration.
-var htmlStart = regexp.MustCompile(`(?is)^\s*(<!--.*?-->\s*|<\?xml[^>]*>\s*)*<(!doctype\s+html|html|head|body)\b`)
-
-func parseText(file, text string, kind fileKind) (*Node, *Error) {
-	if kind.rejects(text) {
-		return nil, &Error{File: file, Problem: kind.problem}
 	}
 	source, err := parseYAML(text)
 	if err != nil {
@@ -133,7 +114,7 @@ func (d *Document) Clone() *Document {
 var jsonString = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
 
 // parseYAML parses YAML or JSON.
-func parseYAML(decoded string) (root *yaml.Node, loadErr *Error) {
+func parseYAML(text string) (root *yaml.Node, loadErr *Error) {
 	defer func() { // the library panics on some malformed inputs
 		if p := recover(); p != nil {
 			root = nil
@@ -141,8 +122,8 @@ func parseYAML(decoded string) (root *yaml.Node, loadErr *Error) {
 		}
 	}()
 
-	data := []byte(strings.ToValidUTF8(decoded, string(unreadable)))
-	if json.Valid(data) {
+	data := []byte(text)
+	if json.Valid(data) && utf8.Valid(data) { // json.Unmarshal would silently replace invalid UTF-8
 		// YAML doesn't support JSON's \/ escape or surrogate pairs, so requote the strings.
 		data = jsonString.ReplaceAllFunc(data, func(quoted []byte) []byte {
 			var text string
@@ -153,25 +134,17 @@ func parseYAML(decoded string) (root *yaml.Node, loadErr *Error) {
 		})
 	}
 
-	data = bytes.Map(replaceControl, data)
-	root, err := decodeYAML(data)
-	if err == nil {
-		return root, nil
+	root, loadErr = DecodeYAML(data)
+	if loadErr != nil && tightKey.Match(data) {
+		root, loadErr = DecodeYAML(tightKey.ReplaceAll(data, []byte("${1}"+spacedColon+"${2}")))
 	}
-	spaced := tightKey.ReplaceAll(data, []byte("${1}"+spacedColon+"${2}"))
-	if !bytes.Equal(spaced, data) {
-		if root, err = decodeYAML(spaced); err == nil {
-			return root, nil
-		}
+	switch {
+	case loadErr != nil:
+		return nil, cmp.Or(jsonError(data), loadErr)
+	case root == nil:
+		return nil, &Error{Line: 1, Problem: "the spec is empty"}
 	}
-
-	known, _ := errors.AsType[*Error](err)
-	if loadErr = cmp.Or(jsonError(data), known); loadErr != nil {
-		loadErr.Problem += yamlhint.For(decoded)
-		return nil, loadErr
-	}
-	line, problem := yamlhint.Locate(string(spaced), err)
-	return nil, &Error{Line: line, Problem: "invalid YAML: " + problem}
+	return root, nil
 }
 
 // jsonError returns the syntax error in input that looks like JSON, or nil.
@@ -194,40 +167,36 @@ var tightKey = regexp.MustCompile(`(?m)((?:^|[{,]) *[\w$-]+):([\[{])`)
 // again if the match turns out to be inside a string.
 const spacedColon = ": \t \t "
 
-// decodeYAML returns the only document in a YAML text. A syntax error is the parser's own; any
-// other error is an *Error.
-func decodeYAML(data []byte) (*yaml.Node, error) {
-	decoder := yaml.NewDecoder(bytes.NewReader(data))
-	var first, second yaml.Node
-	if err := decoder.Decode(&first); errors.Is(err, io.EOF) {
-		return nil, &Error{Line: 1, Problem: "the spec is empty"}
-	} else if err != nil {
-		return nil, err
+// DecodeYAML returns the only document in UTF-8 YAML, or nil if there is none. Empty documents
+// don't count, so a file may end with "---". The caller must fill in the error's File.
+func DecodeYAML(data []byte) (*yaml.Node, *Error) {
+	var documents []yaml.Node
+	if err := yaml.Load(data, &documents, yaml.WithAllDocuments()); err != nil {
+		return nil, syntaxError(data, err)
 	}
-	for {
-		switch err := decoder.Decode(&second); {
-		case errors.Is(err, io.EOF):
-			return first.Content[0], nil
-		case err != nil:
-			return nil, err
-		case second.Content[0].ShortTag() != "!!null": // a file may end with "---"
-			return nil, &Error{Line: second.Line, Column: second.Column, Problem: "the file contains more than one YAML document"}
-		}
+	documents = slices.DeleteFunc(documents, func(d yaml.Node) bool { return d.Content[0].ShortTag() == "!!null" })
+	switch len(documents) {
+	case 0:
+		return nil, nil
+	case 1:
+		return documents[0].Content[0], nil
 	}
+	return nil, &Error{Line: documents[1].Line, Column: documents[1].Column, Problem: "the file contains more than one YAML document"}
 }
 
-// unreadable stands in for characters that the YAML library would reject, so that they are
-// tolerated in comments, descriptions and examples. It is a Unicode noncharacter, reserved for
-// internal use.
-const unreadable = '\ufdd0'
-
-// replaceControl maps the control characters that YAML forbids to unreadable.
-func replaceControl(r rune) rune {
-	if r == '\n' || r == '\t' || r == '\u0085' { // YAML allows these control characters
-		return r
+// syntaxError converts the YAML library's error for data.
+func syntaxError(data []byte, err error) *Error {
+	syntax, ok := errors.AsType[*yaml.LoadError](err)
+	if !ok {
+		return &Error{Problem: "invalid YAML: " + err.Error()}
 	}
-	if unicode.IsControl(r) || r == 0xfffe || r == 0xffff {
-		return unreadable
+	e := &Error{Line: syntax.Mark.Line, Problem: "invalid YAML: " + syntax.Message}
+	if syntax.Stage == yaml.ReaderStage { // an invalid character has only a byte offset
+		e.Line = 1 + bytes.Count(data[:min(syntax.Mark.Index, len(data))], []byte("\n"))
 	}
-	return r
+	// The mistake, such as an unclosed quote, may be at the start of the enclosing construct.
+	if syntax.ContextMsg != "" && syntax.ContextMark.Line != e.Line {
+		e.Problem += fmt.Sprintf(" %s that starts on line %d", syntax.ContextMsg, syntax.ContextMark.Line)
+	}
+	return e
 }

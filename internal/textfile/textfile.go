@@ -2,7 +2,6 @@
 package textfile
 
 import (
-	"bytes"
 	"fmt"
 	"strings"
 
@@ -25,7 +24,7 @@ func Read(path string) (string, error) {
 
 var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
 
-// Decode strips byte order marks and normalizes line endings to "\n". It converts UTF-16 with a
+// Decode strips a byte order mark and normalizes line endings to "\n". It converts UTF-16 with a
 // byte order mark, as written by PowerShell, to UTF-8. Other invalid UTF-8 is left alone, because
 // it may be in a comment.
 func Decode(content []byte) (string, error) {
@@ -33,9 +32,5 @@ func Decode(content []byte) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("decode text: %w", err)
 	}
-	if before, _, found := bytes.Cut(content, []byte{0}); found {
-		return "", fmt.Errorf("line %d contains a NUL byte; save the file as UTF-8", 1+bytes.Count(before, []byte("\n")))
-	}
-	// Concatenated files can have more byte order marks at the start of a line.
-	return strings.ReplaceAll(lineEnds.Replace(string(content)), "\n\ufeff", "\n"), nil
+	return lineEnds.Replace(string(content)), nil
 }

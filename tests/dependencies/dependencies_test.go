@@ -48,8 +48,8 @@ func TestDependencies(t *testing.T) {
 	}{
 		{"spec", "", [][]string{iceberg, clouds, databases, generators}},
 		{"templates", "", [][]string{iceberg, clouds, databases, generators, routers}},
-		{"generator/...", "templates internal/iceberg internal/codegen/icebergspec internal/jsonread internal/wire/pathtemplate internal/codegen/requestdiff internal/codegen/keyheader internal/codegen/unionvariant internal/textfile internal/yamlhint internal/codegen/yamlsettings internal/codegen/errorlist", [][]string{iceberg, clouds, databases, routers}},
-		{"cmd/gen", "cmd/gen/internal/starter cmd/gen/internal/stubs internal/flaghelp internal/iceberg internal/codegen/icebergspec internal/jsonread internal/wire/pathtemplate internal/codegen/requestdiff internal/codegen/keyheader internal/codegen/unionvariant internal/version internal/textfile internal/yamlhint internal/codegen/yamlsettings internal/codegen/errorlist spec examples generator/... templates", [][]string{iceberg, clouds, databases, routers}},
+		{"generator/...", "templates internal/iceberg internal/codegen/icebergspec internal/jsonread internal/wire/pathtemplate internal/codegen/requestdiff internal/codegen/keyheader internal/codegen/unionvariant internal/textfile internal/codegen/errorlist", [][]string{iceberg, clouds, databases, routers}},
+		{"cmd/gen", "cmd/gen/internal/starter cmd/gen/internal/stubs internal/flaghelp internal/iceberg internal/codegen/icebergspec internal/jsonread internal/wire/pathtemplate internal/codegen/requestdiff internal/codegen/keyheader internal/codegen/unionvariant internal/version internal/textfile internal/codegen/errorlist spec examples generator/... templates", [][]string{iceberg, clouds, databases, routers}},
 
 		{"store", "", [][]string{iceberg, clouds, databases, generators, routers}},
 		{"store/memory", "store", [][]string{iceberg, clouds, databases, generators, routers}},
@@ -72,7 +72,7 @@ func TestDependencies(t *testing.T) {
 
 		{"cmd/server/catalog/metadata/...", catalog + runtime, [][]string{optionalClouds, databases, generators, routers}},
 		{"cmd/server/catalog/...", catalog + generated + " " + sqlstore, [][]string{optionalClouds, generators}},
-		{"cmd/server", engine + "internal/durations internal/flaghelp internal/textfile internal/yamlhint cmd/server/... runtime/... store/... " + generated + " " + sqlstore, [][]string{generators}},
+		{"cmd/server", engine + "internal/durations internal/flaghelp internal/textfile cmd/server/... runtime/... store/... " + generated + " " + sqlstore, [][]string{generators}},
 	}
 	var patterns []string
 	for _, test := range tests {

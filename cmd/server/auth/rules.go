@@ -12,7 +12,6 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog"
-	"github.com/onceberg/onceberg/internal/yamlhint"
 )
 
 // wildcard matches every principal or action, and any text in a namespace or name.
@@ -107,7 +106,7 @@ func ParseRules(content []byte) (*Rules, error) {
 	decoder := yaml.NewDecoder(bytes.NewReader(content))
 	decoder.KnownFields(true)
 	if err := decoder.Decode(&file); err != nil && !errors.Is(err, io.EOF) {
-		return nil, errors.New(describeYAMLError(err) + yamlhint.For(string(content)))
+		return nil, errors.New(describeYAMLError(err))
 	}
 	if file.Rules == nil {
 		return nil, errors.New("missing required key 'rules'; to deny all access, write rules: []")

@@ -12,9 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
-
-	"github.com/onceberg/onceberg/internal/yamlhint"
+	"go.yaml.in/yaml/v4"
 )
 
 // readFile returns the settings in a YAML file.
@@ -32,7 +30,7 @@ func readFile(path string) (sourceTexts, error) {
 		err = document.Decode(new(map[string]any)) // detects duplicate keys and cyclic aliases
 	}
 	if err != nil && !errors.Is(err, io.EOF) {
-		return nil, fmt.Errorf("configuration file %s: %s%s", path, describeYAMLError(err), yamlhint.For(string(content)))
+		return nil, fmt.Errorf("configuration file %s: %s", path, describeYAMLError(err))
 	}
 	if err := decoder.Decode(new(any)); !errors.Is(err, io.EOF) {
 		return nil, fmt.Errorf("configuration file %s: more than one document", path)
@@ -46,16 +44,22 @@ func readFile(path string) (sourceTexts, error) {
 
 // quotedValue matches the value quoted in a YAML error. It may be a secret: YAML reads a password
 // that starts with * as an alias.
-var quotedValue = regexp.MustCompile(`(?s)(unknown anchor|cannot decode \S+) (?:'.*'|` + "`.*`" + `)`)
+var quotedValue = regexp.MustCompile(`(?s)(anchor|found character|cannot use|cannot construct \S+) (?:'.*'|` + "`.*`" + `)`)
 
-// describeYAMLError returns the message of a YAML error without the values that it quotes.
+// describeYAMLError returns the line and message of a YAML error without the values that it quotes.
 func describeYAMLError(err error) string {
-	var types *yaml.TypeError
-	if errors.As(err, &types) && !strings.Contains(err.Error(), "already defined") {
-		return "it must be a mapping of keys to values"
+	text := err.Error()
+	if e, ok := errors.AsType[*yaml.LoadError](err); ok && e.Mark.Line > 0 {
+		text = e.Message
+		if errors.As(err, new(*yaml.LoadErrors)) && !strings.Contains(text, "already defined") {
+			text = "expected a mapping of keys to values"
+		}
+		if e.ContextMsg != "" && e.ContextMark.Line != e.Mark.Line {
+			text += fmt.Sprintf(" %s that starts on line %d", e.ContextMsg, e.ContextMark.Line)
+		}
+		text = fmt.Sprintf("line %d: %s", e.Mark.Line, text)
 	}
-	text := quotedValue.ReplaceAllString(strings.TrimPrefix(err.Error(), "yaml: "), "$1")
-	return strings.Join(strings.Fields(text), " ")
+	return quotedValue.ReplaceAllString(strings.TrimPrefix(text, "yaml: "), "$1")
 }
 
 // fileReader flattens nested YAML mappings into keys such as "log.level".
@@ -73,7 +77,7 @@ func (f *fileReader) addProblem(format string, args ...any) {
 func (f *fileReader) addMapping(prefix string, mapping *yaml.Node) {
 	var fields map[string]yaml.Node
 	if err := mapping.Decode(&fields); err != nil {
-		f.addProblem("line %d: %s", mapping.Line, describeYAMLError(err))
+		f.addProblem("%s", describeYAMLError(err))
 	}
 	for _, name := range slices.Sorted(maps.Keys(fields)) { // sorted, for a stable order of errors
 		content := fields[name]

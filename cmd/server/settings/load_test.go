@@ -179,6 +179,8 @@ func TestInvalidSettings(t *testing.T) {
 		"twice, with and without dots": {file: "idempotency: {lease: PT1S}\nidempotency.lease: PT2S", want: []string{"duplicate key idempotency.lease"}},
 		"no mapping":                   {file: "- a", want: []string{"mapping"}},
 		"no YAML":                      {file: "a: [", want: []string{"line"}},
+		"wrong indentation":            {file: "log:\n  level: info\n\n format: json", want: []string{"server.yaml: line 4: "}},
+		"unclosed quote":               {file: "a: 1\nb: 'x\nc: 2\n", want: []string{"server.yaml", "starts on line 2"}},
 		"two documents":                {file: "listen: 127.0.0.1:1\n---\nlisten: 127.0.0.1:2", want: []string{"more than one document"}},
 		"unknown variable":             {environ: []string{"ONCEBERG_IDEMPOTENCY_LIFETIME=PT1M"}, want: []string{"ONCEBERG_IDEMPOTENCY_LIFETIME"}},
 		"variable in lower case":       {environ: []string{"ONCEBERG_listen=127.0.0.1:1"}, want: []string{"ONCEBERG_listen"}},

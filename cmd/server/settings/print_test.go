@@ -55,7 +55,8 @@ func TestSecretsAreNotInErrors(t *testing.T) {
 	}
 	for _, file := range []string{
 		"s3cr3t", "- s3cr3t", "idempotency.sql.password: s3cr3t\nidempotency.sql.password: s3cr3t",
-		"catalog.password: *s3cr3t", "catalog.password: !!int s3cr3t",
+		"catalog.password: *s3cr3t", "catalog.password: !!int s3cr3t", "catalog.password: &s3cr3t [*s3cr3t]",
+		"catalog.password: {{s3cr3t}}", "catalog.password: {[s3cr3t]: a}", "catalog.password: !s3cr3t{ a",
 	} {
 		if _, err := load(t, file, nil, nil); err == nil || strings.Contains(err.Error(), password) {
 			t.Errorf("load(%q) = %v, want an error without the password", file, err)

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	iceio "github.com/apache/iceberg-go/io"
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 )
 
 // mapValue accepts comma-separated name=value pairs or a JSON object of strings. The values may be
