@@ -18,7 +18,7 @@ func BenchmarkGenerate(b *testing.B) {
 	c := generator.DefaultConfig()
 	c.Spec = path
 	for b.Loop() {
-		if _, _, err := generator.Render(spec, c); err != nil {
+		if _, _, err := (generator.Settings{Config: c}).Render(spec); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -11,7 +11,7 @@ const moreGoNames = "x-onceberg-go-names: true"
 
 func analysisOf(t *testing.T, spec string, c generator.Config) *generator.Analysis {
 	t.Helper()
-	a, err := generator.Analyze([]byte(spec), c)
+	a, err := generator.Settings{Config: c}.Analyze([]byte(spec))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,10 +17,10 @@ import (
 func generateCode(t *testing.T, source []byte, c generator.Config) string {
 	t.Helper()
 	c.Spec = "api.yaml"
-	if err := c.Validate(); err != nil {
+	if err := (generator.Settings{Config: c}).Validate(); err != nil {
 		t.Fatal(err)
 	}
-	a, err := generator.Analyze(source, c)
+	a, err := generator.Settings{Config: c}.Analyze(source)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -281,17 +281,17 @@ func TestSummariesFileIsChecked(t *testing.T) {
 		"schemas: {a: b, a: c}": "already defined",
 	} {
 		c := commentsConfig(t, generator.FromSummaries, text)
-		_, err := generator.Analyze([]byte(shelf), c)
+		_, err := generator.Settings{Config: c}.Analyze([]byte(shelf))
 		if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), c.Summaries) {
 			t.Errorf("Analyze with summaries %q: error = %v, want the file name and %q", text, err, want)
 		}
 	}
 	c := commentsConfig(t, generator.FromSummaries, "")
-	if _, err := generator.Analyze([]byte(shelf), c); err != nil {
+	if _, err := (generator.Settings{Config: c}).Analyze([]byte(shelf)); err != nil {
 		t.Errorf("Analyze with an empty summaries file: error = %v, want nil", err)
 	}
 	c.Summaries += ".missing"
-	if _, err := generator.Analyze([]byte(shelf), c); err == nil || !strings.Contains(err.Error(), c.Summaries) {
+	if _, err := (generator.Settings{Config: c}).Analyze([]byte(shelf)); err == nil || !strings.Contains(err.Error(), c.Summaries) {
 		t.Errorf("Analyze with a missing summaries file: error = %v, want it to name %s", err, c.Summaries)
 	}
 }

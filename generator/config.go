@@ -85,8 +85,7 @@ type Config struct {
 type Source = setting.Source
 
 // Settings pairs a Config with its Source, so that warnings and errors can refer to a setting
-// the way the user wrote it: as a flag or as a key in the file. Only commands with flags, such
-// as gen, need it. Functions that take a Config refer to keys in [ConfigFile].
+// the way the user wrote it: as a flag or as a key in the file.
 type Settings struct {
 	Config
 	Source Source
@@ -182,9 +181,6 @@ func DecodeSettings(text string, into any) error {
 }
 
 var headerName = regexp.MustCompile("^[A-Za-z0-9!#$%&'*+.^_`|~-]+$")
-
-// Validate checks the configuration. Its error starts with the offending key.
-func (c Config) Validate() error { return Settings{Config: c}.Validate() }
 
 // Validate checks the configuration. Its error starts with the offending key or flag.
 func (c Settings) Validate() error { return c.Source.NameInError(c.checkValues()) }

@@ -26,7 +26,7 @@ func FuzzGenerate(f *testing.F) {
 	c := generator.DefaultConfig()
 	c.Spec = "api.yaml"
 	f.Fuzz(func(t *testing.T, spec []byte) {
-		a, err := generator.Analyze(spec, c)
+		a, err := generator.Settings{Config: c}.Analyze(spec)
 		if err != nil {
 			if _, ok := errors.AsType[*document.Error](err); !ok {
 				t.Fatalf("Analyze error = %v, want a *document.Error with a position", err)

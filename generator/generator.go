@@ -8,7 +8,7 @@
 //	plan      works out each operation's key, final statuses and secret fields
 //	emit      writes the Go files
 //
-// Start with [Generate]. The command-line interface is cmd/gen.
+// Start with [Settings.Render] and [Analysis.Write]. The command-line interface is cmd/gen.
 package generator
 
 import (
@@ -59,31 +59,13 @@ func ReadSpec(path string, stdin io.Reader) ([]byte, error) {
 	return text, nil
 }
 
-// ParseSpec parses and validates a spec. The file name is used in error messages and to resolve
-// references to other files.
-func ParseSpec(file string, spec []byte) (*document.Document, error) {
-	d, _, err := document.Load(file, spec)
-	if err != nil {
-		return nil, err
-	}
-	return d, d.Check()
-}
-
 // Analyze runs every stage before emit. Its error message has one line per problem, and lists only
 // the first 20 in the spec. Problems in the spec are of type *document.Error.
-func Analyze(spec []byte, c Config) (*Analysis, error) { return Settings{Config: c}.Analyze(spec) }
-
-// Analyze is like the function [Analyze].
 func (c Settings) Analyze(spec []byte) (*Analysis, error) { return analyze(spec, c, false) }
 
-// AnalyzeForComparison is like [Analyze], but for one side of a spec comparison. It uses only
-// the settings for operation selection, Go types, validation, keys, rules, secrets and overlays.
+// AnalyzeForComparison is like [Settings.Analyze], but for one side of a spec comparison. It uses
+// only the settings for operation selection, Go types, validation, keys, rules, secrets and overlays.
 // The spec may lack the operations in c.Only, the secret and stored fields, and overlay targets.
-func AnalyzeForComparison(spec []byte, c Config) (*Analysis, error) {
-	return Settings{Config: c}.AnalyzeForComparison(spec)
-}
-
-// AnalyzeForComparison is like the function [AnalyzeForComparison].
 func (c Settings) AnalyzeForComparison(spec []byte) (*Analysis, error) {
 	used := Settings{Config: DefaultConfig(), Source: c.Source}
 	used.Out = "" // matches no directory, so files on disk can't affect the comparison
@@ -121,7 +103,7 @@ func (c Settings) AnalyzeForComparison(spec []byte) (*Analysis, error) {
 }
 
 func analyze(spec []byte, c Settings, allowMissing bool) (*Analysis, error) {
-	read, renamed, err := document.LoadWithOverlays(c.Spec, spec, c.Overlays)
+	read, renamed, err := document.Load(c.Spec, spec, c.Overlays...)
 	if err == nil && !allowMissing {
 		err = read.UnmatchedTargets
 	}
@@ -231,11 +213,6 @@ func (a *Analysis) Render() ([]emit.File, error) {
 }
 
 // Render validates the configuration, analyzes the spec and returns the generated files.
-func Render(spec []byte, c Config) (*Analysis, []emit.File, error) {
-	return Settings{Config: c}.Render(spec)
-}
-
-// Render is like the function [Render].
 func (c Settings) Render(spec []byte) (*Analysis, []emit.File, error) {
 	if err := c.Validate(); err != nil {
 		return nil, nil, err
@@ -246,22 +223,4 @@ func (c Settings) Render(spec []byte) (*Analysis, []emit.File, error) {
 	}
 	files, err := a.Render()
 	return a, files, err
-}
-
-// Generate writes the generated files to c.Out. On failure, the directory is left unchanged.
-func Generate(spec []byte, c Config) (*Analysis, error) {
-	a, files, err := Render(spec, c)
-	if err != nil {
-		return nil, err
-	}
-	return a, a.Write(files)
-}
-
-// Check compares the files in c.Out with those that [Generate] would write.
-func Check(spec []byte, c Config) ([]emit.StaleFile, error) {
-	a, files, err := Render(spec, c)
-	if err != nil {
-		return nil, err
-	}
-	return a.FindStale(files)
 }

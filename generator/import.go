@@ -12,7 +12,10 @@ import (
 // CopyWithoutDescriptions returns a YAML copy of a spec with descriptions, examples and
 // extensions removed. A header comment records source, such as a URL, and the SHA-256 of text.
 func CopyWithoutDescriptions(file string, text []byte, source string) ([]byte, error) {
-	d, err := ParseSpec(file, text)
+	d, _, err := document.Load(file, text)
+	if err == nil {
+		err = d.Check()
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -12,7 +12,7 @@ import (
 // expectErrors checks that the generator rejects spec, with one error line for each string in want.
 func expectErrors(t *testing.T, spec string, c generator.Config, want ...string) {
 	t.Helper()
-	_, err := generator.Analyze([]byte(spec), c)
+	_, err := generator.Settings{Config: c}.Analyze([]byte(spec))
 	if err == nil {
 		t.Fatal("Analyze succeeded, want an error")
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/onceberg/onceberg/generator"
+	"github.com/onceberg/onceberg/generator/emit"
 )
 
 func TestRegeneratingKeepsTheMeaningOfNames(t *testing.T) {
@@ -43,18 +44,18 @@ components:
 			t.Parallel()
 			config := generator.DefaultConfig()
 			config.Spec, config.Out, config.Also = "api.yaml", t.TempDir(), []string{"*"}
-			if _, err := generator.Generate([]byte(spec), config); err != nil {
+			if _, err := generate([]byte(spec), config); err != nil {
 				t.Fatal(err)
 			}
 			updated := []byte(strings.Replace(spec, c.old, c.new, 1))
-			_, err := generator.Generate(updated, config)
+			_, err := generate(updated, config)
 			if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
-				t.Fatalf("Generate error = %v, want %q", err, c.want)
+				t.Fatalf("generate error = %v, want %q", err, c.want)
 			}
 			if err == nil {
 				return
 			}
-			if stale, err := generator.Check([]byte(spec), config); stale != nil || err != nil {
+			if stale, err := findStale([]byte(spec), config); stale != nil || err != nil {
 				t.Errorf("the refused run changed %v (error: %v)", stale, err)
 			}
 			files, _ := filepath.Glob(filepath.Join(config.Out, "*.gen.go"))
@@ -63,11 +64,29 @@ components:
 					t.Fatal(err)
 				}
 			}
-			if _, err := generator.Generate(updated, config); err != nil {
+			if _, err := generate(updated, config); err != nil {
 				t.Errorf("a first run fails: %v", err)
 			}
 		})
 	}
+}
+
+// generate renders spec and writes the files to c.Out.
+func generate(spec []byte, c generator.Config) (*generator.Analysis, error) {
+	a, files, err := generator.Settings{Config: c}.Render(spec)
+	if err != nil {
+		return nil, err
+	}
+	return a, a.Write(files)
+}
+
+// findStale returns the files in c.Out that generate would change.
+func findStale(spec []byte, c generator.Config) ([]emit.StaleFile, error) {
+	a, files, err := generator.Settings{Config: c}.Render(spec)
+	if err != nil {
+		return nil, err
+	}
+	return a.FindStale(files)
 }
 
 func TestRegeneratingReplacesDamagedFiles(t *testing.T) {
@@ -75,7 +94,7 @@ func TestRegeneratingReplacesDamagedFiles(t *testing.T) {
 	const spec = "openapi: 3.1.0\npaths: {/a: {post: {parameters: [{name: Idempotency-Key, in: header}]}}}\n"
 	config := generator.DefaultConfig()
 	config.Spec, config.Out = "api.yaml", t.TempDir()
-	_, files, err := generator.Render([]byte(spec), config)
+	_, files, err := generator.Settings{Config: config}.Render([]byte(spec))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -87,7 +106,7 @@ func TestRegeneratingReplacesDamagedFiles(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if _, err := generator.Generate([]byte(spec), config); err != nil {
+		if _, err := generate([]byte(spec), config); err != nil {
 			t.Errorf("after %d tenths: %v", tenths, err)
 		}
 	}

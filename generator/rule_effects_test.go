@@ -10,7 +10,7 @@ import (
 // This test's spec declares no 500 response, which is what marks the commits in Iceberg's own spec.
 func TestFieldsDerivedFromRule(t *testing.T) {
 	t.Parallel()
-	a, err := generator.Analyze(catalogSpec(), catalogConfig(t, "stored-fields: [metadata]"))
+	a, err := generator.Settings{Config: catalogConfig(t, "stored-fields: [metadata]")}.Analyze(catalogSpec())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -129,7 +129,7 @@ func TestRules(t *testing.T) {
 			settings: "only: [dropJob, loadJob, getTable]\nrules: {purgeTable: {effect: drop, load: getTable}}", want: map[string]string{"dropJob": none},
 		},
 	} {
-		a, err := generator.Analyze(catalogSpec(c.replacements...), catalogConfig(t, c.settings))
+		a, err := generator.Settings{Config: catalogConfig(t, c.settings)}.Analyze(catalogSpec(c.replacements...))
 		var text strings.Builder
 		if err != nil || report.New(a).WriteText(&text) != nil {
 			t.Fatalf("%s: Analyze or WriteText failed; Analyze error = %v", name, err)
@@ -158,7 +158,7 @@ func reportLine(text, id, label string) string {
 func TestReportDescribesRetries(t *testing.T) {
 	t.Parallel()
 	spec := catalogSpec("operationId: purgeTable", "operationId: purgeTable"+strings.Repeat("Now", 50))
-	a, err := generator.Analyze(spec, catalogConfig(t, "rules: {dropJob: {effect: drop, load: loadJob}, updateIndex: {effect: unknown}}"))
+	a, err := generator.Settings{Config: catalogConfig(t, "rules: {dropJob: {effect: drop, load: loadJob}, updateIndex: {effect: unknown}}")}.Analyze(spec)
 	var text strings.Builder
 	if err != nil || report.New(a).WriteText(&text) != nil {
 		t.Fatal(err)
@@ -188,7 +188,7 @@ func singleSpaced(code string) string { return strings.Join(strings.Fields(code)
 
 func TestGeneratedCodeContainsRules(t *testing.T) {
 	t.Parallel()
-	_, files, err := generator.Render(catalogSpec(), catalogConfig(t, ""))
+	_, files, err := generator.Settings{Config: catalogConfig(t, "")}.Render(catalogSpec())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -207,7 +207,7 @@ func TestGeneratedCodeContainsRules(t *testing.T) {
 // Clients send keys only if the configuration has their lifetime.
 func TestConfigIsRecognizedByItsPath(t *testing.T) {
 	t.Parallel()
-	_, files, err := generator.Render(catalogSpec("paths:", "paths:\n  /v1/config: {get: {operationId: settings, returns(Named)}}"), catalogConfig(t, ""))
+	_, files, err := generator.Settings{Config: catalogConfig(t, "")}.Render(catalogSpec("paths:", "paths:\n  /v1/config: {get: {operationId: settings, returns(Named)}}"))
 	if err != nil || !slices.ContainsFunc(files, func(f emit.File) bool {
 		return strings.Contains(string(f.Text), "codec.WithConfigDefaults(api.Settings,")
 	}) {
@@ -235,11 +235,11 @@ func TestInvalidRules(t *testing.T) {
 		"dropIndex: {effect: drop, load: loadIndex, uuid: x}":     `rules: dropIndex: uuid: the response of loadIndex has no property "x"`,
 	} {
 		config := catalogConfig(t, "rules: {"+rule+"}")
-		if _, err := generator.Analyze(catalogSpec(), config); err == nil || !strings.HasPrefix(err.Error(), want) {
+		if _, err := (generator.Settings{Config: config}).Analyze(catalogSpec()); err == nil || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("Analyze with rule %s: error = %v, want prefix %q", rule, err, want)
 		}
 		// The rule may fit the other spec of a comparison.
-		if _, err := generator.AnalyzeForComparison(catalogSpec(), config); err != nil {
+		if _, err := (generator.Settings{Config: config}).AnalyzeForComparison(catalogSpec()); err != nil {
 			t.Errorf("AnalyzeForComparison with rule %s: error = %v, want nil", rule, err)
 		}
 	}
@@ -248,8 +248,8 @@ func TestInvalidRules(t *testing.T) {
 func TestDiffShowsRules(t *testing.T) {
 	t.Parallel()
 	config := catalogConfig(t, "rules: {purgeTable: {effect: drop, load: getTable}}")
-	old, oldErr := generator.AnalyzeForComparison(catalogSpec("purgeTable", "wipe", "createJob", "start", "index-uuid", "other"), config)
-	updated, err := generator.AnalyzeForComparison(catalogSpec(), config)
+	old, oldErr := generator.Settings{Config: config}.AnalyzeForComparison(catalogSpec("purgeTable", "wipe", "createJob", "start", "index-uuid", "other"))
+	updated, err := generator.Settings{Config: config}.AnalyzeForComparison(catalogSpec())
 	var text strings.Builder
 	if oldErr != nil || err != nil || report.Compare(old, updated).WriteText(&text) != nil {
 		t.Fatalf("comparing the specs failed: old spec error = %v, new spec error = %v", oldErr, err)
@@ -274,11 +274,11 @@ func TestRuntimeTableIsUpdatedOnlyForGeneratedPackage(t *testing.T) {
 	}
 	for _, out := range []string{"other", "generated"} {
 		config.Out = filepath.Join(root, out)
-		stale, err := generator.Check(catalogSpec(), config)
+		stale, err := findStale(catalogSpec(), config)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := generator.Generate(catalogSpec(), config); err != nil {
+		if _, err := generate(catalogSpec(), config); err != nil {
 			t.Fatal(err)
 		}
 		text, err := os.ReadFile(table)

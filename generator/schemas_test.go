@@ -37,7 +37,7 @@ func defaultConfig() generator.Config {
 // with whitespace collapsed, and that each warning contains the corresponding string.
 func expectCode(t *testing.T, spec string, c generator.Config, want string, warnings ...string) {
 	t.Helper()
-	a, files, err := generator.Render([]byte(spec), c)
+	a, files, err := generator.Settings{Config: c}.Render([]byte(spec))
 	if err != nil {
 		t.Fatal(err)
 	}

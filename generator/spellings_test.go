@@ -107,7 +107,7 @@ func typesAndChecks(t *testing.T, schema string) (lines []string) {
 	c := generator.DefaultConfig()
 	c.Spec = "tasks.yaml"
 	c.ValidateRequests = true
-	a, files, err := generator.Render([]byte(strings.ReplaceAll(specForSpellings, "SCHEMA", schema)), c)
+	a, files, err := generator.Settings{Config: c}.Render([]byte(strings.ReplaceAll(specForSpellings, "SCHEMA", schema)))
 	if err != nil {
 		t.Fatalf("Render(%s): %v", schema, err)
 	}
@@ -153,7 +153,7 @@ func TestSpellingsKeepTypes(t *testing.T) {
 		c := generator.DefaultConfig()
 		c.Spec = "tasks.yaml"
 		spec := strings.ReplaceAll(specForSpellings, "SCHEMA", strings.ReplaceAll(schema, "@", "#/components/schemas/"))
-		_, files, err := generator.Render([]byte(spec+"    AnyValue: {nullable: true}\n"), c)
+		_, files, err := generator.Settings{Config: c}.Render([]byte(spec+"    AnyValue: {nullable: true}\n"))
 		if err != nil {
 			t.Fatalf("Render(%s): %v", schema, err)
 		}

@@ -136,7 +136,7 @@ func loadProjectWith(t *testing.T, file, text string) error {
 	dir := filepath.Dir(writeFiles(t, files).Spec)
 	c, err := generator.ReadConfig(filepath.Join(dir, "onceberg.yaml"))
 	if err == nil {
-		_, err = generator.Analyze([]byte(files["api.yaml"]), c)
+		_, err = generator.Settings{Config: c}.Analyze([]byte(files["api.yaml"]))
 	}
 	return err
 }
@@ -151,7 +151,7 @@ func TestSyntaxErrorLineInEachKindOfFile(t *testing.T) {
 func TestHeavySyntaxErrorLineInIcebergSpec(t *testing.T) {
 	t.Parallel()
 	checkTypos(t, "api.yaml", string(spec.Document()), 3, func(broken string) error {
-		_, err := generator.ParseSpec("api.yaml", []byte(broken))
+		_, _, err := document.Load("api.yaml", []byte(broken))
 		return err
 	})
 }
@@ -159,7 +159,7 @@ func TestHeavySyntaxErrorLineInIcebergSpec(t *testing.T) {
 func TestTruncatedSpecShowsTwentyErrors(t *testing.T) {
 	t.Parallel()
 	truncated, _, _ := strings.Cut(string(spec.Document()), "\ncomponents:")
-	_, err := generator.Analyze([]byte(truncated), defaultConfig())
+	_, err := generator.Settings{Config: defaultConfig()}.Analyze([]byte(truncated))
 	var joined interface{ Unwrap() []error }
 	if !errors.As(err, &joined) || !errors.As(err, new(*document.Error)) {
 		t.Fatalf("Analyze error = %v, want a list of *document.Error", err)

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/onceberg/onceberg/generator"
+	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/internal/textfile"
 )
 
@@ -68,7 +69,10 @@ func checkImportOutput(cmd *cobra.Command, from string, text []byte, out string)
 	if err != nil || !output.Mode().IsRegular() {
 		return nil //nolint:nilerr // there is nothing to lose
 	}
-	d, err := generator.ParseSpec(from, text)
+	d, _, err := document.Load(from, text)
+	if err == nil {
+		err = d.Check()
+	}
 	if err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/onceberg/onceberg/generator"
+	"github.com/onceberg/onceberg/generator/document"
 )
 
 const (
@@ -45,8 +46,8 @@ func TestHeavyInputOverTheSizeLimit(t *testing.T) {
 			t.Errorf("gen %v = %+v, want a size limit error", args, r)
 		}
 	}
-	if _, err := generator.ParseSpec("api", make([]byte, sizeLimit+1)); err == nil || err.Error() != "api"+tooLarge {
-		t.Errorf("ParseSpec error = %v, want %q", err, "api"+tooLarge)
+	if _, _, err := document.Load("api", make([]byte, sizeLimit+1)); err == nil || err.Error() != "api"+tooLarge {
+		t.Errorf("Load error = %v, want %q", err, "api"+tooLarge)
 	}
 }
 

@@ -41,7 +41,7 @@ var scalingCases = []struct {
 // icebergCopies returns a spec with n independent copies of Iceberg's paths and components.
 func icebergCopies(tb testing.TB, n int) string {
 	parse := func(text []byte) *document.Node {
-		d, err := document.Parse("iceberg", text)
+		d, _, err := document.Load("iceberg", text)
 		if err != nil {
 			tb.Fatal(err)
 		}

@@ -37,15 +37,10 @@ func (d *Document) RequireOperations() error {
 	return d.Errorf("/paths", "the spec has no operations")
 }
 
-// Problems returns all errors in the spec, such as an unsupported OpenAPI version, a value of the
-// wrong type, or a broken $ref.
+// Problems returns all errors in the spec, such as a value of the wrong type or a broken $ref.
 func (d *Document) Problems() []*Error {
-	if err := d.checkVersion(); err != nil {
-		return []*Error{err}
-	}
 	c := &checker{Document: d, locator: d.Locator()}
 	c.checkSubtree("spec", d.Root, "")
-	c.checkOperationIDs()
 	return c.problems
 }
 
@@ -124,8 +119,6 @@ func (c *checker) checkSubtree(valueType string, n *Node, p Pointer) {
 	switch {
 	case n.loadErr != nil && n.Kind != Object:
 		c.addLoadErrors(n.loadErr.at(p))
-	case want == String && n.isNumberOrBool():
-		c.fail(p, "expected a string, got %s; put it in quotes", n.Kind.WithArticle())
 	case want != 0 && n.Kind != want:
 		c.fail(p, "expected %s, got %s", want.WithArticle(), n.Kind.WithArticle())
 	case !isCollection && objects[valueType] == nil:
@@ -203,11 +196,9 @@ func (c *checker) checkObject(object string, n *Node, p Pointer) {
 // checkRef checks that an object's $ref points to a component in the right section.
 func (c *checker) checkRef(object string, n *Node, at Pointer) {
 	ref := n.Get("$ref").Str()
-	target, local := n.Ref()
+	target, _ := n.Ref()
 	tokens := target.Tokens()
 	switch {
-	case !local && !strings.HasPrefix(ref, "#"): // only after Parse
-		c.fail(at, "$ref %q points to another file; bundle the spec into one file first", ref)
 	case len(tokens) != 3 || tokens[0] != "components" || !canRefer(object, tokens[1]):
 		c.fail(at, "$ref %q does not resolve to a %s in #/components", ref, object)
 	case c.Lookup(target) == nil:
@@ -231,22 +222,6 @@ func (c *checker) isCircularRef(start *Node) bool {
 		chain = append(chain, next)
 	}
 	return true
-}
-
-// checkOperationIDs checks that every operation has a unique operationId. Load fills them in, but
-// Parse doesn't.
-func (c *checker) checkOperationIDs() {
-	seen := map[string]Pointer{}
-	for at, op := range c.Operations() {
-		switch id := op.Get("operationId").Str(); {
-		case id == "":
-			c.fail(at, "the operation has no operationId")
-		case seen[id] != "":
-			c.fail(at.To("operationId"), "duplicate operationId %q, first at %s", id, seen[id].Ref())
-		default:
-			seen[id] = at
-		}
-	}
 }
 
 // kindOf returns the JSON kind of a type from objects, or 0 if it allows several.

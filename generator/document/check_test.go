@@ -55,26 +55,26 @@ func TestCheck(t *testing.T) {
 		{"no version", "openapi: 3.1.1", "open: 3.1.1", "1:1: not an OpenAPI spec: it has no openapi field"},
 		{"a new version", "openapi: 3.1.1", "openapi: 4.0.0", `1:10: OpenAPI version "4.0.0" is not supported; use 3.0, 3.1 or 3.2 (at #/openapi)`},
 		{"an unquoted version", "openapi: 3.1.1", "openapi: 3.1", ""},
-		{"a path item that is null", "  x-other: 1\n", "  /b:\n", "8:6: expected an object, got null (at #/paths/~1b)"},
-		{"a version that is a number", "version: '1'", "version: 1.0", "2:27: expected a string, got a number; put it in quotes (at #/info/version)"},
+		{"a path item that is a list", "  x-other: 1\n", "  /b: []\n", "8:7: expected an object, got an array (at #/paths/~1b)"},
+		{"a version that is a number", "version: '1'", "version: 1.0", ""},
 		{"parameters that are an object", "parameters: [{", "parameters: {a: 1}\n    x-p: [{", "11:17: expected an array, got an object (at #/paths/~1a~1{id}/parameters)"},
 		{"a boolean that is a string", "required: true, schema", "required: 'yes', schema", "11:49: expected a boolean, got a string (at #/paths/~1a~1{id}/parameters/0/required)"},
 		{"a schema that is a string", "schema: {type: string}", "schema: string", "11:63: expected an object, got a string (at #/paths/~1a~1{id}/parameters/0/schema)"},
-		{"a tag that is a boolean", "      tags: [a]", "      tags: [a, yes, true]", "13:22: expected a string, got a boolean; put it in quotes (operation post, at #/paths/~1a~1{id}/post/tags/2)"},
+		{"a tag that is a boolean", "      tags: [a]", "      tags: [a, yes, true]", ""},
 		{"a summary that is an object", "summary: s", "summary: {a: s}", ""},
-		{"content that is null", "content: {a/b: {examples: 7}}", "content: ", "18:68: expected an object, got null (operation post, at #/paths/~1a~1{id}/post/responses/200/content)"},
-		{"a type in a list that is null", "type: [object, 'null']", "type: [object, null]", `26:13: ["object",null] is not a valid type; valid types are array, boolean, integer, null, number, object, string (at #/components/schemas/s/type)`},
+		{"content that is null", "content: {a/b: {examples: 7}}", "content: ", ""},
+		{"a type in a list that is a number", "type: [object, 'null']", "type: [object, 1]", `26:13: ["object",1] is not a valid type; valid types are array, boolean, integer, null, number, object, string (at #/components/schemas/s/type)`},
 		{"an unknown type", "type: number,", "type: float,", `28:40: "float" is not a valid type; valid types are array, boolean, integer, null, number, object, string (at #/components/schemas/s/properties/description/type)`},
 		{"a parameter without a name", "[{name: id, in", "[{in", "11:18: the parameter has no name (at #/paths/~1a~1{id}/parameters/0)"},
 		{"a discriminator without a property", "{propertyName: p, mapping", "{mapping", "31:22: the discriminator has no propertyName (at #/components/schemas/s/discriminator)"},
-		{"a minimum that is a string", "minimum: 1,", "minimum: '1',", "28:57: expected a number, got a string (at #/components/schemas/s/properties/description/minimum)"},
+		{"a minimum that is a string", "minimum: 1,", "minimum: 'a',", "28:57: expected a number, got a string (at #/components/schemas/s/properties/description/minimum)"},
 		{"a negative length", "minimum: 1,", "maxLength: -5,", "28:59: expected a non-negative integer, got -5 (at #/components/schemas/s/properties/description/maxLength)"},
 		{"a length with a fraction", "minimum: 1,", "minItems: 1.5,", "28:58: expected a non-negative integer, got 1.5 (at #/components/schemas/s/properties/description/minItems)"},
 		{"valid lengths", "minimum: 1,", "minItems: 0, maxItems: 18446744073709551615, minimum: -1.5,", ""},
 		{"an enum that is a string", "enum: [1, null, {}]", "enum: a", "28:90: expected an array, got a string (at #/components/schemas/s/properties/description/enum)"},
-		{"a mapping to a number", "mapping: {a: s}", "mapping: {a: 1}", "31:53: expected a string, got a number; put it in quotes (at #/components/schemas/s/discriminator/mapping/a)"},
+		{"a mapping to a number", "mapping: {a: s}", "mapping: {a: 1}", `31:53: the discriminator value "a" maps to "1", which is not a schema (at #/components/schemas/s/discriminator/mapping/a)`},
 		{"a mapping to no schema", "mapping: {a: s}", "mapping: {a: r}", `31:53: the discriminator value "a" maps to "r", which is not a schema (at #/components/schemas/s/discriminator/mapping/a)`},
-		{"no operationId", "operationId: post\n      dep", "dep", "13:7: the operation has no operationId (at #/paths/~1a~1{id}/post)"},
+		{"no operationId", "operationId: post\n      dep", "dep", ""},
 		{"no operations", "paths:\n", "paths: {}\nx-paths:\n", "7:8: the spec has no operations (at #/paths)"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -82,11 +82,10 @@ func TestCheck(t *testing.T) {
 			if strings.Count(whole, c.old) != 1 && c.old != "" {
 				t.Fatalf("bad test case: %q must occur exactly once in the spec", c.old)
 			}
-			d, err := document.Parse("api", []byte(strings.Replace(whole, c.old, c.new, 1)))
-			if err != nil {
-				t.Fatal(err)
+			d, _, err := document.Load("api", []byte(strings.Replace(whole, c.old, c.new, 1)))
+			if err == nil {
+				err = d.Check()
 			}
-			err = d.Check()
 			if c.want == "" {
 				if err != nil {
 					t.Error(err)
@@ -107,17 +106,17 @@ func TestCheckRefs(t *testing.T) {
 		"components:\n  responses: {R: {description: d}, S: {$ref: '#/components/responses/R'}}\n  schemas:\n"
 	for name, c := range map[string]struct{ schemas, want string }{
 		"to no component":   {"    A: {$ref: '#/components/schemas/Nope'}\n", `t.yaml:12:15: $ref "#/components/schemas/Nope" refers to a missing component (at #/components/schemas/A/$ref)`},
-		"to another file":   {"    A: {$ref: 'b.yaml#/B'}\n", `$ref "b.yaml#/B" points to another file; bundle the spec into one file first`},
-		"to the spec":       {"    A: {$ref: '#'}\n", `$ref "#" does not resolve to a schema in #/components`},
-		"to an operation":   {"    A: {$ref: '#/paths/~1a/get'}\n", `$ref "#/paths/~1a/get" does not resolve to a schema in #/components`},
-		"to a response":     {"    A: {properties: {a: {$ref: '#/components/responses/R'}}}\n", `$ref "#/components/responses/R" does not resolve to a schema in #/components`},
-		"into a schema":     {"    A: {$ref: '#/components/schemas/B/properties/b'}\n    B: {properties: {b: {type: string}}}\n", "does not resolve to a schema in #/components"},
+		"to a missing file": {"    A: {$ref: 'b.yaml#/B'}\n", `$ref "b.yaml#/B": open b.yaml`},
+		"to the spec":       {"    A: {$ref: '#'}\n", `$ref "#" does not resolve to a schema`},
+		"to an operation":   {"    A: {$ref: '#/paths/~1a/get'}\n", `$ref "#/paths/~1a/get" does not resolve to a schema`},
+		"to a response":     {"    A: {properties: {a: {$ref: '#/components/responses/R'}}}\n", `$ref "#/components/responses/R" does not resolve to a schema`},
+		"into a schema":     {"    A: {$ref: '#/components/schemas/B/properties/b'}\n    B: {properties: {b: {type: string}}}\n", ""},
 		"to another schema": {"    A: {$ref: '#/components/schemas/B'}\n    B: {$ref: '#/components/schemas/C'}\n    C: {}\n", ""},
 		"in a circle":       {"    A: {$ref: '#/components/schemas/B'}\n    B: {$ref: '#/components/schemas/A'}\n", `circular $ref "#/components/schemas/B"`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			d, err := document.Parse("t.yaml", []byte(head+c.schemas))
+			d, _, err := document.Load("t.yaml", []byte(head+c.schemas))
 			if err == nil {
 				err = d.Check()
 			}
@@ -130,7 +129,7 @@ func TestCheckRefs(t *testing.T) {
 
 func TestRemoveProse(t *testing.T) {
 	t.Parallel()
-	d, err := document.Parse("api", []byte(whole))
+	d, _, err := document.Load("api", []byte(whole))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -158,7 +157,8 @@ func TestRemoveProse(t *testing.T) {
 
 func TestIsHeader(t *testing.T) {
 	t.Parallel()
-	d, err := document.Parse("api", []byte(`
+	d, _, err := document.Load("api", []byte(`
+openapi: 3.1.1
 list:
   - {in: header, name: IDEMPOTENCY-key}
   - {$ref: '#/components/parameters/k'}
@@ -183,7 +183,7 @@ components: {parameters: {k: {in: header, name: Idempotency-Key}}}
 // A property may be named like a keyword, such as "schema".
 func TestWalkStructureVisitsEveryObject(t *testing.T) {
 	t.Parallel()
-	d, err := document.Parse("api", []byte(whole))
+	d, _, err := document.Load("api", []byte(whole))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,36 +7,35 @@ import (
 	"github.com/onceberg/onceberg/generator/document"
 )
 
-// FuzzParse checks that Parse and Check don't panic and return only *document.Error, and that a
-// spec round-trips through Node.JSON and Parse.
+// FuzzParse checks that Load and Problems don't panic and return only *document.Error, and that a
+// valid spec round-trips through Node.JSON and Load.
 func FuzzParse(f *testing.F) {
 	for _, seed := range []string{
 		"openapi: 3.1.1\npaths:\n  /a: {get: {responses: {200: {$ref: '#/a'}}}}\n",
 		`{"openapi": "3.0.3", "paths": {"/a": {"get": {"operationId": "\ud83d\ude00"}}}}`,
-		"a: |2\n   b\n  c\nc: >-\n  d\n\n  e\n# f\n",
-		"a: [0x1F, 1_000, +1, .5, .inf]\n",
+		"openapi: 3.1.1\na: |2\n   b\n  c\nc: >-\n  d\n\n  e\n# f\n",
+		"openapi: 3.1.1\na: [0x1F, 1_000, +1, .5, .inf]\n",
 	} {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, source []byte) {
-		d, err := document.Parse("api", source)
+		d, _, err := document.Load("api", source)
 		if err != nil {
 			if fault, ok := errors.AsType[*document.Error](err); !ok || fault.Problem == "" || fault.File != "api" {
-				t.Fatalf("Parse or Check returned %#v, want a *document.Error with a problem and a file", err)
+				t.Fatalf("Load returned %#v, want a *document.Error with a problem and a file", err)
 			}
 			return
 		}
-		_ = d.Check()
 		text := d.Root.JSON()
-		if len(text) > 1000 {
-			return // YAML does not support keys of more than 1,024 bytes
+		if len(d.Problems()) > 0 || len(text) > 1000 { // YAML does not support keys of more than 1,024 bytes
+			return
 		}
-		again, err := document.Parse("api", text)
+		again, _, err := document.Load("api", text)
 		if err != nil {
-			t.Fatalf("Parse rejected the output of Node.JSON: %v\n%s", err, text)
+			t.Fatalf("Load rejected the output of Node.JSON: %v\n%s", err, text)
 		}
 		if got := again.Root.JSON(); string(got) != string(text) {
-			t.Fatalf("JSON changed after a round trip through Parse:\n got %s\nwant %s", got, text)
+			t.Fatalf("JSON changed after a round trip through Load:\n got %s\nwant %s", got, text)
 		}
 	})
 }

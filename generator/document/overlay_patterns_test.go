@@ -25,7 +25,7 @@ func TestOverlayPatterns(t *testing.T) {
 		if err := os.WriteFile(overlay, text, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		d, _, err := document.LoadWithOverlays("api.yaml", []byte(spec), []string{overlay})
+		d, _, err := document.Load("api.yaml", []byte(spec), overlay)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -30,32 +30,16 @@ type Document struct {
 	copies   []componentCopy // never changed after bundling, so clones can share it
 }
 
-// Parse parses a single YAML or JSON file. It rejects duplicate keys and values that JSON can't
-// represent. Every error is an *Error.
-func Parse(file string, data []byte) (*Document, error) {
-	d, err := parseDocument(file, data)
-	if err != nil {
-		return nil, err
-	}
-	if loadErrs := findLoadErrors(d.Root, ""); len(loadErrs) > 0 {
-		return nil, loadErrs[0]
-	}
-	return d, nil
-}
-
 // Load parses a spec and the local files it references, and normalizes it for the generator: every
 // $ref points to a component, and every operation has a unique operationId.
 //
 // It returns an error only if data is not an OpenAPI 3 spec at all. All other errors are left to
 // Check, so that callers can first remove the parts they don't need.
-func Load(file string, data []byte) (d *Document, warnings []*Error, err error) {
-	return LoadWithOverlays(file, data, nil)
-}
-
-// LoadWithOverlays is like Load, but first applies OpenAPI Overlay files to the main file, in
-// order. An invalid overlay is an error, whereas a target that matches nothing is only recorded in
+//
+// The OpenAPI Overlay files in overlays are first applied to the main file, in order. An invalid
+// overlay is an error, whereas a target that matches nothing is only recorded in
 // Document.UnmatchedTargets.
-func LoadWithOverlays(file string, data []byte, overlays []string) (d *Document, warnings []*Error, err error) {
+func Load(file string, data []byte, overlays ...string) (d *Document, warnings []*Error, err error) {
 	if d, err = parseDocument(file, data); err != nil {
 		return nil, nil, err
 	}

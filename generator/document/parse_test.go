@@ -11,6 +11,14 @@ import (
 	"github.com/onceberg/onceberg/generator/document"
 )
 
+// inConst returns a spec with value, on line 3, as the const of a schema. Check reports every load
+// error in such a value.
+func inConst(value string) string {
+	return "openapi: 3.1.1\ncomponents: {schemas: {s: {const:\n" + value + "}}}"
+}
+
+const atConst = " (at #/components/schemas/s/const"
+
 func TestParseErrors(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ name, source, want string }{
@@ -28,28 +36,34 @@ func TestParseErrors(t *testing.T) {
 		{"a non-breaking space", "a:\u00a0b\nc: d\n", "api:2: invalid YAML: mapping values are not allowed in this context"},
 		{"an unknown anchor", "openapi: 3.1.1\n\ninfo: *nowhere\n", "api:3: invalid YAML: unknown anchor 'nowhere' referenced"},
 		{"two documents", "openapi: 3.1.1\n---\nopenapi: 3.1.1\n", "api:2:1: the file contains more than one YAML document"},
-		{"a duplicate key", "paths:\n  /a: {}\n  /b: {}\n  /a: {}\n", `api:4:3: duplicate key "/a", first on line 2 (at #/paths)`},
+		{"a duplicate key", "paths:\n  /a: {}\n  /b: {}\n  /a: {}\nopenapi: 3.1.1", `api:4:3: duplicate key "/a", first on line 2 (at #/paths)`},
 		{"a duplicate key in JSON", "{\"openapi\": \"3.1.1\", \"info\": {},\n \"paths\": {},\n \"info\": {}}", `api:3:2: duplicate key "info", first on line 1`},
-		{"a status code as a number and as a string", "a~b/c:\n  200: {}\n  '200': {}\n", `api:3:3: duplicate key "200", first on line 2 (at #/a~0b~1c)`},
-		{"a key that is a list", "paths:\n  ? [a]\n  : {}\n", "api:2:5: a key must be a string (at #/paths)"},
-		{"a null key", "paths:\n  ~: {}\n", "api:2:3: a key must be a string (at #/paths)"},
-		{"an alias of itself", "x: &a [*a]\n", "api:1:8: the YAML alias *a contains itself; use a $ref (at #/x/0)"},
-		{"a merged number", "x: {<<: 1}\n", "api:1:9: the merge key << requires an object, got a number (at #/x)"},
 		{
-			"too many copies", "a: &a [" + strings.Repeat("1,", 500) + "]\nb: &b [" + strings.Repeat("*a,", 300) + "]\nc: *b\n",
-			"api:3:4: the file's YAML aliases expand to more than 200000 values; use a $ref (at #/c)",
+			"a status code as a number and as a string", inConst("{a~b/c: {200: {},\n  '200': {}}}"),
+			`api:4:3: duplicate key "200", first on line 3` + atConst + "/a~0b~1c)",
 		},
-		{"an unknown tag", "x: !secret x\n", "api:1:4: the YAML tag !secret is not supported (at #/x)"},
+		{"a key that is a list", "paths:\n  ? [a]\n  : {}\nopenapi: 3.1.1", "api:2:5: a key must be a string (at #/paths)"},
+		{"a null key", "paths:\n  ~: {}\nopenapi: 3.1.1", "api:2:3: a key must be a string (at #/paths)"},
+		{"an alias of itself", inConst("&a [*a]"), "api:3:5: the YAML alias *a contains itself; use a $ref" + atConst + "/0)"},
+		{"a merged number", inConst("{<<: 1}"), "api:3:6: the merge key << requires an object, got a number" + atConst + ")"},
 		{
-			"deep nesting", "x: " + strings.Repeat("[", 400) + strings.Repeat("]", 400),
-			"api:1:254: the spec is nested deeper than 250 levels (at #/x" + strings.Repeat("/0", 250) + ")",
+			"too many copies", inConst("{a: &a [" + strings.Repeat("1,", 500) + "], b: &b [" + strings.Repeat("*a,", 300) + "],\nc: *b}"),
+			"api:4:4: the file's YAML aliases expand to more than 200000 values; use a $ref" + atConst + "/c)",
+		},
+		{"an unknown tag", inConst("!secret x"), "api:3:1: the YAML tag !secret is not supported" + atConst + ")"},
+		{
+			"deep nesting", inConst(strings.Repeat("[", 400) + strings.Repeat("]", 400)),
+			"api:3:248: the spec is nested deeper than 250 levels" + atConst + strings.Repeat("/0", 247) + ")",
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			d, err := document.Parse("api", []byte(c.source))
-			if _, ok := errors.AsType[*document.Error](err); !ok || d != nil || err.Error() != c.want {
-				t.Errorf("Parse() = %v, %v\nwant nil, %s", d, err, c.want)
+			d, _, err := document.Load("api", []byte(c.source))
+			if err == nil {
+				err = d.Check()
+			}
+			if _, ok := errors.AsType[*document.Error](err); !ok || err.Error() != c.want {
+				t.Errorf("Load() or Check() error:\n got %v\nwant %s", err, c.want)
 			}
 		})
 	}
@@ -57,29 +71,37 @@ func TestParseErrors(t *testing.T) {
 
 func TestParseKeepsAllValues(t *testing.T) {
 	t.Parallel()
+	const version = "openapi: 3.1.1\n"
 	for _, c := range []struct{ name, source, want string }{
-		{"the digits of numbers", "x: [1, -0.50, 9007199254740993, 1e3]", `{"x":[1,-0.50,9007199254740993,1e3]}`},
-		{"quoted values are strings", `x: ["1", 'true', "null", '~', "<<"]`, `{"x":["1","true","null","~","<<"]}`},
-		{"unquoted dates are strings", "x: [2026-08-21, 2026-08-21T10:00:00Z]", `{"x":["2026-08-21","2026-08-21T10:00:00Z"]}`},
-		{"booleans and null", "x: [True, FALSE, ~, Null, ]", `{"x":[true,false,null,null]}`},
-		{"text on several lines", "x:\n  - |\n    a\n    b\n  - >-\n    a\n    b\n", `{"x":["a\nb\n","a b"]}`},
-		{"keys are strings", "200: a\ntrue: b\n2026-08-21: c\n", `{"200":"a","true":"b","2026-08-21":"c"}`},
-		{"numbers that JSON lacks are strings", "x: [089, 0x1F, -.inf]", `{"x":["089","0x1F","-.inf"]}`},
-		{"aliases and merge keys", "a: &a {b: 1, c: 1}\nx: {<<: [*a, {c: 3, d: 3}], b: 2}\ny: *a", `{"a":{"b":1,"c":1},"x":{"b":2,"c":1,"d":3},"y":{"b":1,"c":1}}`},
-		{"no space after a colon", "x: {a:[1], b: ',c:[d]'}", `{"x":{"a":[1],"b":",c:[d]"}}`},
-		{"UTF-16", "\xff\xfea\x00:\x00 \x00\xe9\x00", `{"a":"é"}`},
-		{"a final separator", "a: b\n---\n", `{"a":"b"}`},
-		{"a byte order mark", "\ufeffa: b\n", `{"a":"b"}`},
-		{"JSON with tabs and escapes", "{\n\t\"a\": \"\\ud83d\\ude00 \\/ \\\" \\u0001\",\r\n\t\"<<\": -1.50E+2}", `{"a":"😀 / \" \u0001","<<":-1.50E+2}`},
+		{"the digits of numbers", version + "x: [1, -0.50, 9007199254740993, 1e3]", `{"x":[1,-0.50,9007199254740993,1e3]}`},
+		{"quoted values are strings", version + `x: ["1", 'true', "null", '~', "<<"]`, `{"x":["1","true","null","~","<<"]}`},
+		{"unquoted dates are strings", version + "x: [2026-08-21, 2026-08-21T10:00:00Z]", `{"x":["2026-08-21","2026-08-21T10:00:00Z"]}`},
+		{"booleans and null", version + "x: [True, FALSE, ~, Null, ]", `{"x":[true,false,null,null]}`},
+		{"text on several lines", version + "x:\n  - |\n    a\n    b\n  - >-\n    a\n    b\n", `{"x":["a\nb\n","a b"]}`},
+		{"keys are strings", version + "200: a\ntrue: b\n2026-08-21: c\n", `{"200":"a","true":"b","2026-08-21":"c"}`},
+		{"numbers that JSON lacks are strings", version + "x: [089, 0x1F, -.inf]", `{"x":["089","0x1F","-.inf"]}`},
+		{
+			"aliases and merge keys", version + "a: &a {b: 1, c: 1}\nx: {<<: [*a, {c: 3, d: 3}], b: 2}\ny: *a",
+			`{"a":{"b":1,"c":1},"x":{"b":2,"c":1,"d":3},"y":{"b":1,"c":1}}`,
+		},
+		{"no space after a colon", version + "x: {a:[1], b: ',c:[d]'}", `{"x":{"a":[1],"b":",c:[d]"}}`},
+		{"UTF-16", "\xff\xfe" + strings.Join(strings.Split(version+"a: ", ""), "\x00") + "\x00\xe9\x00", `{"a":"é"}`},
+		{"a final separator", version + "a: b\n---\n", `{"a":"b"}`},
+		{"a byte order mark", "\ufeff" + version + "a: b\n", `{"a":"b"}`},
+		{
+			"JSON with tabs and escapes", "{\"openapi\": \"3.1.1\",\n\t\"a\": \"\\ud83d\\ude00 \\/ \\\" \\u0001\",\r\n\t\"<<\": -1.50E+2}",
+			`{"a":"😀 / \" \u0001","<<":-1.50E+2}`,
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			d, err := document.Parse("api", []byte(c.source))
+			d, _, err := document.Load("api", []byte(c.source))
 			if err != nil {
 				t.Fatal(err)
 			}
+			d.Root.Delete("openapi")
 			if diff := cmp.Diff(c.want, string(d.Root.JSON())); diff != "" {
-				t.Errorf("JSON() after Parse mismatch (-want +got):\n%s", diff)
+				t.Errorf("JSON() after Load mismatch (-want +got):\n%s", diff)
 			}
 		})
 	}
@@ -87,7 +109,7 @@ func TestParseKeepsAllValues(t *testing.T) {
 
 func TestPositions(t *testing.T) {
 	t.Parallel()
-	d, err := document.Parse("api", []byte("a:\n  '': [x, {b: y}]\n"))
+	d, _, err := document.Load("api", []byte("a:\n  '': [x, {b: y}]\nopenapi: 3.1.1\n"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -102,7 +124,7 @@ func TestPositions(t *testing.T) {
 			t.Errorf("Errorf(%q) = %q, want %q", pointer, got, want)
 		}
 	}
-	d, err = document.Parse("api", []byte("{\"a\": {\n\t\"b\" : [1,\n\n  \"x\"\r\n]},\n\n \"c\":\nnull}"))
+	d, _, err = document.Load("api", []byte("{\"a\": {\n\t\"b\" : [1,\n\n  \"x\"\r\n]},\n\n \"c\":\nnull, \"openapi\": \"3.1.1\"}"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -122,7 +144,7 @@ func TestPointer(t *testing.T) {
 	if diff := cmp.Diff([]string{"paths", "/a~b/{c}", "0", ""}, p.Tokens()); diff != "" {
 		t.Errorf("Tokens() mismatch (-want +got):\n%s", diff)
 	}
-	d, err := document.Parse("api.yaml", []byte("a/b: [x, {'': y, '0': z}]\n"))
+	d, _, err := document.Load("api.yaml", []byte("a/b: [x, {'': y, '0': z}]\nopenapi: 3.1.1\n"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,7 +17,7 @@ import (
 // build parses, checks and repairs a spec, and returns its plan.
 func build(t *testing.T, source string, opts plan.Options) (*plan.Plan, error) {
 	t.Helper()
-	read, err := document.Parse("api.yaml", []byte(source))
+	read, _, err := document.Load("api.yaml", []byte(source))
 	if err != nil {
 		t.Fatal(err)
 	}

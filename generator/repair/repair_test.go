@@ -33,7 +33,7 @@ func withOperation(fields, components string) string {
 
 func parse(t *testing.T, source string) *document.Document {
 	t.Helper()
-	d, err := document.Parse("api.yaml", []byte(source))
+	d, _, err := document.Load("api.yaml", []byte(source))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -40,7 +40,7 @@ components:
 
 func analyze(t *testing.T, spec string, c generator.Config) *generator.Analysis {
 	t.Helper()
-	a, err := generator.Analyze([]byte(spec), c)
+	a, err := generator.Settings{Config: c}.Analyze([]byte(spec))
 	if err != nil {
 		t.Fatal(err)
 	}

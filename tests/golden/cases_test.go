@@ -170,7 +170,7 @@ func (c goldenCase) generate(m *module) (*generator.Analysis, error) {
 	if c.config.Package == generator.DefaultConfig().Package {
 		c.config.Package = c.pkg()
 	}
-	return generator.Generate(c.spec, c.config)
+	return generate(c.spec, c.config)
 }
 
 // compareFile compares got with a golden file, or rewrites the file under -update.

@@ -93,7 +93,7 @@ func generatedFiles(t *testing.T, name string, spec []byte, comments generator.D
 		c.Summaries = filepath.Join(projectRoot(t), "spec", "summaries.yaml")
 	}
 	c.Out = t.TempDir()
-	if _, err := generator.Generate(spec, c); err != nil {
+	if _, err := generate(spec, c); err != nil {
 		t.Fatal(err)
 	}
 	return readDir(t, c.Out)

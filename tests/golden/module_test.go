@@ -77,11 +77,20 @@ func (m *module) write(t testing.TB, name string, content []byte) {
 	}
 }
 
+// generate renders spec and writes the files to c.Out.
+func generate(spec []byte, c generator.Config) (*generator.Analysis, error) {
+	a, files, err := generator.Settings{Config: c}.Render(spec)
+	if err != nil {
+		return nil, err
+	}
+	return a, a.Write(files)
+}
+
 // generate generates the package pkg in the module.
 func (m *module) generate(t testing.TB, pkg string, spec []byte, c generator.Config) *generator.Analysis {
 	t.Helper()
 	c.Out, c.Package = m.path(pkg), pkg
-	a, err := generator.Generate(spec, c)
+	a, err := generate(spec, c)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,7 +7,6 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"github.com/onceberg/onceberg/generator"
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/internal/testkit"
 )
@@ -23,7 +22,7 @@ func TestHeavyMutations(t *testing.T) {
 	t.Parallel()
 	var documents []*document.Document
 	for _, c := range readCases(t) {
-		if d, err := document.Parse("api.json", c.spec); err == nil && d.Check() == nil && d.Root.At("components").Has("schemas") {
+		if d, _, err := document.Load("api.json", c.spec); err == nil && d.Check() == nil && d.Root.At("components").Has("schemas") {
 			documents = append(documents, d)
 		}
 	}
@@ -38,7 +37,7 @@ func TestHeavyMutations(t *testing.T) {
 		c := specConfig("api.json")
 		c.Package = fmt.Sprintf("mutation%d", compiled)
 		c.Out = m.path(c.Package)
-		_, err := generator.Generate(text, c)
+		_, err := generate(text, c)
 		var fault *document.Error
 		switch {
 		case err == nil:

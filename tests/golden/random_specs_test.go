@@ -61,7 +61,7 @@ func specText(version string, paths, schemas members) []byte {
 // position.
 func isRefused(t *testing.T, spec []byte) bool {
 	t.Helper()
-	_, _, err := generator.Render(spec, specConfig("api.json"))
+	_, _, err := generator.Settings{Config: specConfig("api.json")}.Render(spec)
 	if _, ok := errors.AsType[*document.Error](err); err != nil && !ok {
 		t.Fatalf("an error without a position: %v\n%s", err, spec)
 	}

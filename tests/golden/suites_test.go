@@ -109,7 +109,7 @@ func (s *suites) addOwnPaths(t *testing.T) {
 func (s *suites) add(t *testing.T, name string, spec []byte, c generator.Config, files ...string) {
 	t.Helper()
 	c.Out = s.path(name)
-	if _, err := generator.Generate(spec, c); err != nil {
+	if _, err := generate(spec, c); err != nil {
 		t.Fatal(err)
 	}
 	s.copyTests(t, name, files...)

@@ -25,11 +25,11 @@ func TestHeavyAdditions(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	spec, err := document.Parse(c.Spec, read(t, c.Spec))
+	spec, _, err := document.Load(c.Spec, read(t, c.Spec))
 	if err != nil {
 		t.Fatal(err)
 	}
-	additions, err := document.Parse("additions.yaml", append([]byte("openapi: 3.1.0\n"), read(t, "testdata/additions.yaml")...))
+	additions, _, err := document.Load("additions.yaml", append([]byte("openapi: 3.1.0\n"), read(t, "testdata/additions.yaml")...))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -44,7 +44,7 @@ func movedToV2() string {
 func newSpec(t *testing.T, version, text string, config generator.Config) *ownSpec {
 	t.Helper()
 	config.Spec = "spec.yaml"
-	a, err := generator.Analyze([]byte(text), config)
+	a, err := generator.Settings{Config: config}.Analyze([]byte(text))
 	if err != nil {
 		t.Fatal(err)
 	}

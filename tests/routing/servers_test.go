@@ -67,7 +67,7 @@ func generate(router string, endpoints ...string) (api, error) {
 	}
 	config := generator.DefaultConfig()
 	config.Router = router
-	analysis, err := generator.Analyze(spec, config)
+	analysis, err := generator.Settings{Config: config}.Analyze(spec)
 	if err != nil {
 		return api{}, err
 	}

@@ -118,7 +118,11 @@ func serveOlderSpec(t *testing.T, spec, overlay, mount string) string {
 			t.Fatal(err)
 		}
 	}
-	if _, err := generator.Generate([]byte(spec), c); err != nil {
+	a, files, err := generator.Settings{Config: c}.Render([]byte(spec))
+	if err == nil {
+		err = a.Write(files)
+	}
+	if err != nil {
 		t.Fatal(err)
 	}
 	runShell(t, project, `cp "$1/go.mod" "$1/go.sum" "$1/cmd/gen/interop/testdata/olderspec/main.go" .

@@ -34,7 +34,7 @@ components:
 
 func analyze(t *testing.T, spec string) *generator.Analysis {
 	t.Helper()
-	a, err := generator.AnalyzeForComparison([]byte(spec), generator.Config{Spec: "pets.yaml", ValidateRequests: true})
+	a, err := generator.Settings{Config: generator.Config{Spec: "pets.yaml", ValidateRequests: true}}.AnalyzeForComparison([]byte(spec))
 	if err != nil {
 		t.Fatal(err)
 	}

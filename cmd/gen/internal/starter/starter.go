@@ -149,7 +149,7 @@ func (p *Project) chooseConfig(router string, code existingCode) (generator.Conf
 	case config.Out == p.dir && !code.found:
 		err = fmt.Errorf("out must differ from the server's directory %s", p.dir)
 	default:
-		err = config.Validate()
+		err = generator.Settings{Config: config}.Validate()
 	}
 	if err != nil {
 		return config, fmt.Errorf("%s: %w", p.ConfigFile, err)
