@@ -158,7 +158,8 @@ func reportLine(text, id, label string) string {
 func TestReportDescribesRetries(t *testing.T) {
 	t.Parallel()
 	spec := catalogSpec("operationId: purgeTable", "operationId: purgeTable"+strings.Repeat("Now", 50))
-	a, err := generator.Settings{Config: catalogConfig(t, "rules: {dropJob: {effect: drop, load: loadJob}, updateIndex: {effect: unknown}}")}.Analyze(spec)
+	config := catalogConfig(t, "rules: {dropJob: {effect: drop, load: loadJob}, updateIndex: {effect: unknown}}")
+	a, err := generator.Settings{Config: config}.Analyze(spec)
 	var text strings.Builder
 	if err != nil || report.New(a).WriteText(&text) != nil {
 		t.Fatal(err)
@@ -207,7 +208,8 @@ func TestGeneratedCodeContainsRules(t *testing.T) {
 // Clients send keys only if the configuration has their lifetime.
 func TestConfigIsRecognizedByItsPath(t *testing.T) {
 	t.Parallel()
-	_, files, err := generator.Settings{Config: catalogConfig(t, "")}.Render(catalogSpec("paths:", "paths:\n  /v1/config: {get: {operationId: settings, returns(Named)}}"))
+	spec := catalogSpec("paths:", "paths:\n  /v1/config: {get: {operationId: settings, returns(Named)}}")
+	_, files, err := generator.Settings{Config: catalogConfig(t, "")}.Render(spec)
 	if err != nil || !slices.ContainsFunc(files, func(f emit.File) bool {
 		return strings.Contains(string(f.Text), "codec.WithConfigDefaults(api.Settings,")
 	}) {
@@ -248,7 +250,8 @@ func TestInvalidRules(t *testing.T) {
 func TestDiffShowsRules(t *testing.T) {
 	t.Parallel()
 	config := catalogConfig(t, "rules: {purgeTable: {effect: drop, load: getTable}}")
-	old, oldErr := generator.Settings{Config: config}.AnalyzeForComparison(catalogSpec("purgeTable", "wipe", "createJob", "start", "index-uuid", "other"))
+	oldSpec := catalogSpec("purgeTable", "wipe", "createJob", "start", "index-uuid", "other")
+	old, oldErr := generator.Settings{Config: config}.AnalyzeForComparison(oldSpec)
 	updated, err := generator.Settings{Config: config}.AnalyzeForComparison(catalogSpec())
 	var text strings.Builder
 	if oldErr != nil || err != nil || report.Compare(old, updated).WriteText(&text) != nil {

@@ -153,7 +153,7 @@ func TestSpellingsKeepTypes(t *testing.T) {
 		c := generator.DefaultConfig()
 		c.Spec = "tasks.yaml"
 		spec := strings.ReplaceAll(specForSpellings, "SCHEMA", strings.ReplaceAll(schema, "@", "#/components/schemas/"))
-		_, files, err := generator.Settings{Config: c}.Render([]byte(spec+"    AnyValue: {nullable: true}\n"))
+		_, files, err := generator.Settings{Config: c}.Render([]byte(spec + "    AnyValue: {nullable: true}\n"))
 		if err != nil {
 			t.Fatalf("Render(%s): %v", schema, err)
 		}

@@ -36,7 +36,10 @@ func TestParseErrors(t *testing.T) {
 		{"a non-breaking space", "a:\u00a0b\nc: d\n", "api:2: invalid YAML: mapping values are not allowed in this context"},
 		{"an unknown anchor", "openapi: 3.1.1\n\ninfo: *nowhere\n", "api:3: invalid YAML: unknown anchor 'nowhere' referenced"},
 		{"two documents", "openapi: 3.1.1\n---\nopenapi: 3.1.1\n", "api:2:1: the file contains more than one YAML document"},
-		{"a duplicate key", "paths:\n  /a: {}\n  /b: {}\n  /a: {}\nopenapi: 3.1.1", `api:4:3: duplicate key "/a", first on line 2 (at #/paths)`},
+		{
+			"a duplicate key", "paths:\n  /a: {}\n  /b: {}\n  /a: {}\nopenapi: 3.1.1",
+			`api:4:3: duplicate key "/a", first on line 2 (at #/paths)`,
+		},
 		{"a duplicate key in JSON", "{\"openapi\": \"3.1.1\", \"info\": {},\n \"paths\": {},\n \"info\": {}}", `api:3:2: duplicate key "info", first on line 1`},
 		{
 			"a status code as a number and as a string", inConst("{a~b/c: {200: {},\n  '200': {}}}"),
