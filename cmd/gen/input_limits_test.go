@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/onceberg/onceberg/generator"
+	"github.com/onceberg/onceberg/generator/document"
 )
 
 const (
@@ -45,8 +46,8 @@ func TestHeavyInputOverTheSizeLimit(t *testing.T) {
 			t.Errorf("gen %v = %+v, want a size limit error", args, r)
 		}
 	}
-	if _, err := generator.ParseSpec("api", make([]byte, sizeLimit+1)); err == nil || err.Error() != "api"+tooLarge {
-		t.Errorf("ParseSpec error = %v, want %q", err, "api"+tooLarge)
+	if _, _, err := document.Load("api", make([]byte, sizeLimit+1)); err == nil || err.Error() != "api"+tooLarge {
+		t.Errorf("Load error = %v, want %q", err, "api"+tooLarge)
 	}
 }
 
@@ -70,8 +71,8 @@ func TestHeavyDataFileUnderTheSizeLimit(t *testing.T) {
 	for want, args := range map[string][]string{
 		"dense.yaml: the input exceeds the limit of 3000000": {"--spec", dense},
 		"rows.yaml: the input exceeds the limit of 200000":   {"--config", rows},
-		"rows.yaml: not an OpenAPI spec":                     {"--spec", rows},
-		"rows.yaml: not an OpenAPI Overlay":                  {"--spec", payments, "--overlays", rows},
+		"rows.yaml:1:1: not an OpenAPI spec":                 {"--spec", rows},
+		"rows.yaml:1:1: an overlay must be":                  {"--spec", payments, "--overlays", rows},
 	} {
 		if r := gen("", append(args, "report")...); r.code != exitError || !strings.Contains(r.stderr, want) {
 			t.Errorf("got %+v, want %q", r, want)
