@@ -68,7 +68,7 @@ linters:
       # A test table may be long, and a test may print.
       - {path: '_test\.go', linters: [funlen, errcheck, bodyclose, unparam, usestdlibvars]}
       # The rules that protect data must be checkable by reading. So the limit of complexity holds for the guard and the client.
-      - {linters: [gocyclo], path-except: '^(runtime|commitcheck|client|internal/iceberg)/'}
+      - {linters: [gocyclo], path-except: '^(runtime|internal/commitcheck|client|internal/iceberg)/'}
       - {linters: [gocyclo], path: '_test\.go'}
       # Iceberg's spec deprecates the token endpoint, but clients use it.
       - {linters: [staticcheck], text: 'SA1019: .*(GetToken|OAuthToken)'}

@@ -3,7 +3,7 @@ package client
 import (
 	"context"
 
-	"github.com/onceberg/onceberg/commitcheck"
+	"github.com/onceberg/onceberg/internal/commitcheck"
 	"github.com/onceberg/onceberg/internal/iceberg"
 )
 

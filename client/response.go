@@ -13,7 +13,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/onceberg/onceberg/internal/jsonread"
+	"github.com/onceberg/onceberg/internal/wire/jsonread"
 )
 
 const (

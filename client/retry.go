@@ -11,7 +11,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
-	"github.com/onceberg/onceberg/internal/keytime"
+	"github.com/onceberg/onceberg/internal/wire/keytime"
 	"github.com/onceberg/onceberg/internal/wire/retryafter"
 	"github.com/onceberg/onceberg/runtime"
 )

@@ -12,7 +12,7 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/cluster"
 	"github.com/onceberg/onceberg/conformance/internal/keys"
 	"github.com/onceberg/onceberg/conformance/internal/runner"
-	"github.com/onceberg/onceberg/internal/textfile"
+	"github.com/onceberg/onceberg/internal/config/textfile"
 )
 
 // Baseline holds the results of an earlier run, mapping OPERATION/CASE to Pass, Fail or

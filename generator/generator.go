@@ -25,7 +25,7 @@ import (
 	"github.com/onceberg/onceberg/generator/plan"
 	"github.com/onceberg/onceberg/generator/repair"
 	"github.com/onceberg/onceberg/internal/codegen/icebergspec"
-	"github.com/onceberg/onceberg/internal/textfile"
+	"github.com/onceberg/onceberg/internal/config/textfile"
 )
 
 // Analysis is the result of the stages before emit.

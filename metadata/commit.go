@@ -8,7 +8,7 @@ import (
 
 	"github.com/onceberg/onceberg/internal/metadata/storage"
 	"github.com/onceberg/onceberg/internal/metadata/tables"
-	"github.com/onceberg/onceberg/internal/work"
+	"github.com/onceberg/onceberg/internal/metadata/work"
 )
 
 // Commit holds the requirements and updates for one table. It can be applied repeatedly and

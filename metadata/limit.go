@@ -3,7 +3,7 @@ package metadata
 import (
 	"net/http"
 
-	"github.com/onceberg/onceberg/internal/work"
+	"github.com/onceberg/onceberg/internal/metadata/work"
 )
 
 // LimitRequests bounds the total memory used by a catalog's in-flight requests. Wrap the whole

@@ -5,7 +5,7 @@ import (
 
 	"github.com/oapi-codegen/nullable"
 
-	"github.com/onceberg/onceberg/internal/paging"
+	"github.com/onceberg/onceberg/internal/metadata/paging"
 )
 
 // SelectPage returns one page of a namespace, table or view listing, along with its

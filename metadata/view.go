@@ -10,7 +10,7 @@ import (
 
 	"github.com/onceberg/onceberg/internal/metadata/storage"
 	"github.com/onceberg/onceberg/internal/metadata/views"
-	"github.com/onceberg/onceberg/internal/work"
+	"github.com/onceberg/onceberg/internal/metadata/work"
 )
 
 // View is one version of a view's metadata. It is immutable and safe for concurrent use.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/internal/database/rollback"
-	"github.com/onceberg/onceberg/internal/keytime"
 	"github.com/onceberg/onceberg/internal/wait"
+	"github.com/onceberg/onceberg/internal/wire/keytime"
 	"github.com/onceberg/onceberg/runtime/internal/binding"
 	"github.com/onceberg/onceberg/runtime/internal/outcome"
 	"github.com/onceberg/onceberg/runtime/internal/recovery"

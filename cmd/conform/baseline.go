@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/conformance"
-	"github.com/onceberg/onceberg/internal/textfile"
+	"github.com/onceberg/onceberg/internal/config/textfile"
 )
 
 // readBaseline reads the --baseline file. It returns nil if the flag is unset, and an empty

@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/onceberg/onceberg/internal/durations"
+	"github.com/onceberg/onceberg/internal/config/durations"
 )
 
 // ciSettings holds the flags for CI runs.

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/onceberg/onceberg/conformance"
-	"github.com/onceberg/onceberg/internal/durations"
+	"github.com/onceberg/onceberg/internal/config/durations"
 )
 
 const maxRestartOutput = 500 // bytes in an error

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/onceberg/onceberg/internal/codegen/errorlist"
+	"github.com/onceberg/onceberg/generator/internal/errorlist"
 )
 
 var (

@@ -10,7 +10,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/onceberg/onceberg/internal/textfile"
+	"github.com/onceberg/onceberg/internal/config/textfile"
 )
 
 // files reads and caches a spec's files and resolves references into them. The cached nodes are

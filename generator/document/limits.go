@@ -1,6 +1,6 @@
 package document
 
-import "github.com/onceberg/onceberg/internal/textfile"
+import "github.com/onceberg/onceberg/internal/config/textfile"
 
 // maxEntries limits the entries of one file. A spec averages more than 25 bytes per entry, so it
 // reaches the size limit first.

@@ -14,8 +14,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/onceberg/onceberg/generator/internal/errorlist"
 	"github.com/onceberg/onceberg/generator/internal/header"
-	"github.com/onceberg/onceberg/internal/codegen/errorlist"
 )
 
 // meaning is the part of the spec that a Go name stands for.

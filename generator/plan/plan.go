@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/errorlist"
 	"github.com/onceberg/onceberg/generator/internal/setting"
-	"github.com/onceberg/onceberg/internal/codegen/errorlist"
 	"github.com/onceberg/onceberg/internal/codegen/icebergspec"
 )
 

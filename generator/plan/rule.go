@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/generator/document"
-	"github.com/onceberg/onceberg/internal/codegen/errorlist"
+	"github.com/onceberg/onceberg/generator/internal/errorlist"
 	"github.com/onceberg/onceberg/internal/iceberg"
 )
 

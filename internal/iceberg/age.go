@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/onceberg/onceberg/internal/jsonread"
+	"github.com/onceberg/onceberg/internal/wire/jsonread"
 )
 
 // ExistedBefore reports whether a table's or view's metadata records a version older than t. It

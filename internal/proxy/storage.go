@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/onceberg/onceberg/internal/jsonread"
+	"github.com/onceberg/onceberg/internal/wire/jsonread"
 )
 
 // An engine's storage clients call the catalog to refresh credentials, sign requests and get

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/onceberg/onceberg/internal/jsonread"
+	"github.com/onceberg/onceberg/internal/wire/jsonread"
 )
 
 // maxUnionDepth stops the recursion for a union that is its own variant.

@@ -7,7 +7,7 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/onceberg/onceberg/internal/jsonread"
+	"github.com/onceberg/onceberg/internal/wire/jsonread"
 )
 
 // strictness selects which limits a decoder checks. Without the validate setting, a request may

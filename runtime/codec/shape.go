@@ -3,7 +3,7 @@ package codec
 import (
 	"strings"
 
-	"github.com/onceberg/onceberg/internal/jsonread"
+	"github.com/onceberg/onceberg/internal/wire/jsonread"
 )
 
 // Shapes maps names to request body schemas. Generated code contains one such table.

@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/onceberg/onceberg/internal/jsonread"
+	"github.com/onceberg/onceberg/internal/wire/jsonread"
 )
 
 // Mapping is a discriminator mapping that may cover only some of a union's variants, for example

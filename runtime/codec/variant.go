@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/onceberg/onceberg/internal/jsonread"
+	"github.com/onceberg/onceberg/internal/wire/jsonread"
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 

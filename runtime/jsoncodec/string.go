@@ -5,7 +5,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/onceberg/onceberg/internal/jsonread"
+	"github.com/onceberg/onceberg/internal/wire/jsonread"
 )
 
 // appendString appends a string with the same escaping as Marshal. Most strings are short and need

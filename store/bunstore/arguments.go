@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/internal/database/sqlpool"
-	"github.com/onceberg/onceberg/internal/keytime"
+	"github.com/onceberg/onceberg/internal/wire/keytime"
 	"github.com/onceberg/onceberg/store"
 )
 

@@ -35,10 +35,10 @@ var (
 func TestDependencies(t *testing.T) {
 	t.Parallel()
 	const (
-		runtime   = "commitcheck runtime runtime/internal/... runtime/jsoncodec internal/iceberg internal/jsonread internal/keytime internal/logkey internal/metadata/compression internal/wire/pathtemplate internal/database/rollback internal/wire/secretname internal/wait store"
+		runtime   = "internal/commitcheck runtime runtime/internal/... runtime/jsoncodec internal/iceberg internal/wire/jsonread internal/wire/keytime internal/wire/logkey internal/metadata/compression internal/wire/pathtemplate internal/database/rollback internal/wire/secretname internal/wait store"
 		generated = "generated runtime/codec runtime/echov4 " + runtime
 		sqlstore  = "store/sqlstore store/bunstore internal/database/sqlpool internal/database/migration internal/database/sqldialect internal/database/sqltx internal/database/dsntext internal/database/pgconnect internal/database/rollback"
-		engine    = "commitcheck internal/isotime internal/metadata/... internal/paging internal/database/rollback internal/work "
+		engine    = "internal/commitcheck internal/metadata/... internal/database/rollback "
 		catalog   = "cmd/server/internal/catalog/"
 	)
 	tests := []struct {
@@ -48,15 +48,15 @@ func TestDependencies(t *testing.T) {
 	}{
 		{"spec", "", [][]string{iceberg, clouds, databases, generators}},
 		{"templates", "", [][]string{iceberg, clouds, databases, generators, routers}},
-		{"generator/...", "templates internal/iceberg internal/codegen/icebergspec internal/jsonread internal/wire/pathtemplate internal/codegen/requestdiff internal/codegen/keyheader internal/codegen/unionvariant internal/textfile internal/codegen/errorlist", [][]string{iceberg, clouds, databases, routers}},
-		{"cmd/gen", "cmd/gen/internal/starter cmd/gen/internal/stubs internal/flaghelp internal/iceberg internal/codegen/icebergspec internal/jsonread internal/wire/pathtemplate internal/codegen/requestdiff internal/codegen/keyheader internal/codegen/unionvariant internal/version internal/textfile internal/codegen/errorlist spec examples generator/... templates", [][]string{iceberg, clouds, databases, routers}},
+		{"generator/...", "templates internal/iceberg internal/codegen/icebergspec internal/wire/jsonread internal/wire/pathtemplate internal/codegen/requestdiff internal/codegen/keyheader internal/codegen/unionvariant internal/config/textfile", [][]string{iceberg, clouds, databases, routers}},
+		{"cmd/gen", "cmd/gen/internal/starter cmd/gen/internal/stubs internal/config/flaghelp internal/iceberg internal/codegen/icebergspec internal/wire/jsonread internal/wire/pathtemplate internal/codegen/requestdiff internal/codegen/keyheader internal/codegen/unionvariant internal/version internal/config/textfile spec examples generator/... templates", [][]string{iceberg, clouds, databases, routers}},
 
 		{"store", "", [][]string{iceberg, clouds, databases, generators, routers}},
 		{"store/memory", "store", [][]string{iceberg, clouds, databases, generators, routers}},
 		{"store/purge", "store internal/wait", [][]string{iceberg, clouds, databases, generators, routers}},
 		{"store/storetest", "store", [][]string{iceberg, clouds, databases, generators, routers}},
 		{"runtime/bunguard", "store/purge " + sqlstore + " " + runtime, [][]string{iceberg, clouds, drivers, generators, routers}},
-		{"store/sqlstore", "store internal/keytime internal/wait " + sqlstore, [][]string{iceberg, clouds, generators, routers}},
+		{"store/sqlstore", "store internal/wire/keytime internal/wait " + sqlstore, [][]string{iceberg, clouds, generators, routers}},
 
 		{"runtime", runtime, [][]string{iceberg, clouds, databases, generators, routers}},
 		{"runtime/codec", runtime, [][]string{iceberg, clouds, databases, generators, routers}},
@@ -64,16 +64,16 @@ func TestDependencies(t *testing.T) {
 		{"generated", generated, [][]string{iceberg, clouds, databases, generators}},
 
 		{"metadata", engine + runtime, [][]string{iceberg, clouds, databases, generators, routers}},
-		{"commitcheck", "internal/iceberg internal/jsonread", [][]string{iceberg, clouds, databases, generators, routers}},
-		{"cmd/proxy", "client commitcheck internal/... " + generated, [][]string{iceberg, clouds, databases, generators}},
-		{"client", "commitcheck internal/wire/retryafter " + runtime, [][]string{iceberg, clouds, databases, generators, routers}},
+		{"internal/commitcheck", "internal/iceberg internal/wire/jsonread", [][]string{iceberg, clouds, databases, generators, routers}},
+		{"cmd/proxy", "client internal/... " + generated, [][]string{iceberg, clouds, databases, generators}},
+		{"client", "internal/commitcheck internal/wire/retryafter " + runtime, [][]string{iceberg, clouds, databases, generators, routers}},
 		{"client/clienttest", "internal/faultproxy", [][]string{iceberg, clouds, databases, generators, routers}},
-		{"cmd/conform", "conformance/... client/clienttest internal/durations internal/faultproxy internal/flaghelp spec internal/wire/retryafter internal/wire/speccheck internal/textfile internal/version internal/workload " + generated, [][]string{iceberg, clouds, databases, generators}},
+		{"cmd/conform", "conformance/... client/clienttest internal/config/durations internal/faultproxy internal/config/flaghelp spec internal/wire/retryafter internal/wire/speccheck internal/config/textfile internal/version internal/workload " + generated, [][]string{iceberg, clouds, databases, generators}},
 
 		{catalog + "files", engine + runtime, [][]string{optionalClouds, databases, generators, routers}},
 		{catalog + "manifests/...", catalog + "files " + engine + runtime, [][]string{optionalClouds, databases, generators, routers}},
 		{catalog + "...", "cmd/server/internal/audit " + engine + generated + " " + sqlstore, [][]string{optionalClouds, generators}},
-		{"cmd/server", engine + "internal/durations internal/flaghelp internal/textfile cmd/server/... runtime/... store/... " + generated + " " + sqlstore, [][]string{generators}},
+		{"cmd/server", engine + "internal/config/durations internal/config/flaghelp internal/config/textfile cmd/server/... runtime/... store/... " + generated + " " + sqlstore, [][]string{generators}},
 	}
 	var patterns []string
 	for _, test := range tests {

@@ -3,7 +3,7 @@ package largetable_test
 import (
 	"testing"
 
-	"github.com/onceberg/onceberg/commitcheck"
+	"github.com/onceberg/onceberg/internal/commitcheck"
 )
 
 // Each decoding allocates memory for each snapshot, so the allocations count the decodings on a machine of any speed.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/onceberg/onceberg/commitcheck"
+	"github.com/onceberg/onceberg/internal/commitcheck"
 	"github.com/onceberg/onceberg/runtime"
 )
 

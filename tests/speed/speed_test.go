@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/onceberg/onceberg/internal/jsonread"
+	"github.com/onceberg/onceberg/internal/wire/jsonread"
 )
 
 // BenchmarkHandlers reports the CPU time and allocations per request, from the router to the

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/onceberg/onceberg/conformance/internal/runner"
-	"github.com/onceberg/onceberg/internal/jsonread"
+	"github.com/onceberg/onceberg/internal/wire/jsonread"
 )
 
 func (f *findings) checkTable(d *Document) {

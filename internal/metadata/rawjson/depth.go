@@ -3,7 +3,7 @@ package rawjson
 import (
 	"errors"
 
-	"github.com/onceberg/onceberg/internal/jsonread"
+	"github.com/onceberg/onceberg/internal/wire/jsonread"
 )
 
 const (

@@ -3,7 +3,7 @@ package rawjson
 import (
 	"fmt"
 
-	"github.com/onceberg/onceberg/internal/jsonread"
+	"github.com/onceberg/onceberg/internal/wire/jsonread"
 )
 
 // The limits of Jackson, the JSON parser of Iceberg's Java library.

@@ -18,7 +18,7 @@ import (
 	"slices"
 	"unicode/utf8"
 
-	"github.com/onceberg/onceberg/internal/jsonread"
+	"github.com/onceberg/onceberg/internal/wire/jsonread"
 )
 
 // Value is a raw JSON value.

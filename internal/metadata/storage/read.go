@@ -12,9 +12,9 @@ import (
 	"io"
 	"io/fs"
 
-	"github.com/onceberg/onceberg/internal/jsonread"
 	"github.com/onceberg/onceberg/internal/metadata/compression"
-	"github.com/onceberg/onceberg/internal/work"
+	"github.com/onceberg/onceberg/internal/metadata/work"
+	"github.com/onceberg/onceberg/internal/wire/jsonread"
 	"github.com/onceberg/onceberg/runtime"
 )
 

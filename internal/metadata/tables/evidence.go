@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/onceberg/onceberg/commitcheck"
+	"github.com/onceberg/onceberg/internal/commitcheck"
 	"github.com/onceberg/onceberg/internal/metadata"
 	"github.com/onceberg/onceberg/internal/metadata/rawjson"
 )

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/onceberg/onceberg/internal/jsonread"
+	"github.com/onceberg/onceberg/internal/wire/jsonread"
 )
 
 // IsJSON reports whether header declares a JSON body. A missing media type counts as JSON.

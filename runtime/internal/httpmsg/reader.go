@@ -8,7 +8,7 @@ import (
 	"reflect"
 	"sync"
 
-	"github.com/onceberg/onceberg/internal/jsonread"
+	"github.com/onceberg/onceberg/internal/wire/jsonread"
 )
 
 // maxReaderSize limits the content of a returned io.Reader, which is held in memory.

@@ -14,7 +14,7 @@ import (
 	"github.com/onceberg/onceberg/generator"
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/repair"
-	"github.com/onceberg/onceberg/internal/textfile"
+	"github.com/onceberg/onceberg/internal/config/textfile"
 )
 
 // newConfig returns the configuration of examples/catalog with the project's paths and router

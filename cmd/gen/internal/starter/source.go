@@ -8,7 +8,7 @@ import (
 	"github.com/onceberg/onceberg/generator"
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/internal/codegen/icebergspec"
-	"github.com/onceberg/onceberg/internal/textfile"
+	"github.com/onceberg/onceberg/internal/config/textfile"
 )
 
 // derivesFromIceberg reports whether a spec is Iceberg's or a variation of it. A copy that renames

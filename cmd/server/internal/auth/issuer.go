@@ -13,7 +13,7 @@ import (
 	"github.com/go-jose/go-jose/v4"
 	"github.com/go-jose/go-jose/v4/jwt"
 
-	"github.com/onceberg/onceberg/internal/textfile"
+	"github.com/onceberg/onceberg/internal/config/textfile"
 )
 
 // tokenIssuer signs and verifies the tokens that the token endpoint issues.

@@ -7,7 +7,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/onceberg/onceberg/internal/textfile"
+	"github.com/onceberg/onceberg/internal/config/textfile"
 )
 
 // A truncated file can grant more access than the complete one: the principal "admin-reports"

@@ -11,7 +11,7 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/internal/catalog/database"
 	"github.com/onceberg/onceberg/cmd/server/internal/settings"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
-	"github.com/onceberg/onceberg/internal/work"
+	"github.com/onceberg/onceberg/internal/metadata/work"
 )
 
 // ReleaseClaim opens the catalog, calls [catalog.Catalog.ReleaseClaim], and closes it again.

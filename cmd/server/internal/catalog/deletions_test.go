@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/onceberg/onceberg/internal/metadata/work"
 	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
-	"github.com/onceberg/onceberg/internal/work"
 )
 
 // If the limit for work is full, a purge waits for room. It neither deletes files nor postpones itself in that time.

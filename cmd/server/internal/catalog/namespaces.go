@@ -13,8 +13,8 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/internal/catalog/entry"
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/internal/metadata"
+	"github.com/onceberg/onceberg/internal/metadata/paging"
 	"github.com/onceberg/onceberg/internal/metadata/rawjson"
-	"github.com/onceberg/onceberg/internal/paging"
 	"github.com/onceberg/onceberg/runtime"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/onceberg/onceberg/cmd/server/internal/catalog/database"
 	"github.com/onceberg/onceberg/generated"
-	"github.com/onceberg/onceberg/internal/paging"
+	"github.com/onceberg/onceberg/internal/metadata/paging"
 )
 
 // nextPageToken returns the value of next-page-token, which is null on the last page.

@@ -8,7 +8,7 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/internal/catalog/database"
 	"github.com/onceberg/onceberg/cmd/server/internal/catalog/entry"
 	"github.com/onceberg/onceberg/cmd/server/internal/catalog/manifests/readahead"
-	"github.com/onceberg/onceberg/commitcheck"
+	"github.com/onceberg/onceberg/internal/commitcheck"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 	"github.com/onceberg/onceberg/internal/metadata/history"
 	"github.com/onceberg/onceberg/internal/metadata/tables"

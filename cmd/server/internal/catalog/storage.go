@@ -13,7 +13,7 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 	"github.com/onceberg/onceberg/internal/metadata/storage"
 	"github.com/onceberg/onceberg/internal/metadata/tables"
-	"github.com/onceberg/onceberg/internal/work"
+	"github.com/onceberg/onceberg/internal/metadata/work"
 )
 
 // readLoggedTable reads an earlier version of a table from its metadata log, bypassing the cache.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/onceberg/onceberg/cmd/server/internal/settings"
 	"github.com/onceberg/onceberg/generated"
-	"github.com/onceberg/onceberg/internal/logkey"
+	"github.com/onceberg/onceberg/internal/wire/logkey"
 )
 
 // New returns a logger with the configured level and format.

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/onceberg/onceberg/internal/config/durations"
 	"github.com/onceberg/onceberg/internal/database/dsntext"
-	"github.com/onceberg/onceberg/internal/durations"
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/store/sqlstore"
 )

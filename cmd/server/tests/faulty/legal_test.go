@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/conformance"
-	"github.com/onceberg/onceberg/internal/keytime"
 	"github.com/onceberg/onceberg/internal/testkit"
+	"github.com/onceberg/onceberg/internal/wire/keytime"
 )
 
 // retryCases are the cases that compare a replay with the first response in different ways.

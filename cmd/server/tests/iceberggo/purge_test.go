@@ -21,7 +21,7 @@ import (
 	purger "github.com/onceberg/onceberg/cmd/server/internal/catalog/manifests/purge"
 	"github.com/onceberg/onceberg/internal/metadata/metadatatest"
 	"github.com/onceberg/onceberg/internal/metadata/tables"
-	"github.com/onceberg/onceberg/internal/work"
+	"github.com/onceberg/onceberg/internal/metadata/work"
 )
 
 // diskTable is a table with manifests on disk.

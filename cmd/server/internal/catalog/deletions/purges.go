@@ -18,7 +18,7 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/internal/catalog/files"
 	"github.com/onceberg/onceberg/cmd/server/internal/catalog/manifests/purge"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
-	"github.com/onceberg/onceberg/internal/work"
+	"github.com/onceberg/onceberg/internal/metadata/work"
 )
 
 // concurrentPurges is the number of purges that a node's queue runs in parallel.

@@ -14,7 +14,7 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/internal/catalog/claims"
 	"github.com/onceberg/onceberg/cmd/server/internal/catalog/database"
 	"github.com/onceberg/onceberg/cmd/server/internal/catalog/files"
-	"github.com/onceberg/onceberg/internal/keytime"
+	"github.com/onceberg/onceberg/internal/wire/keytime"
 )
 
 const (

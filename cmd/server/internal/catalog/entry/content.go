@@ -13,7 +13,7 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/storage"
 	"github.com/onceberg/onceberg/internal/metadata/tables"
 	"github.com/onceberg/onceberg/internal/metadata/views"
-	"github.com/onceberg/onceberg/internal/work"
+	"github.com/onceberg/onceberg/internal/metadata/work"
 )
 
 // Content is the content of a metadata file: either a table or a view. It is shared between

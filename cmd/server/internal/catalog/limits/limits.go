@@ -5,7 +5,7 @@ package limits
 import (
 	"cmp"
 
-	"github.com/onceberg/onceberg/internal/work"
+	"github.com/onceberg/onceberg/internal/metadata/work"
 )
 
 // Limits holds the limits on requests. A zero field means the default.

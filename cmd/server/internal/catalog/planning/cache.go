@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/internal/metadata/fault"
+	"github.com/onceberg/onceberg/internal/metadata/work"
 	"github.com/onceberg/onceberg/internal/wait"
-	"github.com/onceberg/onceberg/internal/work"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"github.com/apache/iceberg-go"
 
 	"github.com/onceberg/onceberg/generated"
-	"github.com/onceberg/onceberg/internal/isotime"
+	"github.com/onceberg/onceberg/internal/metadata/isotime"
 )
 
 // encodePartition returns a file's partition values. If one can't be encoded as JSON, it returns

@@ -15,7 +15,7 @@ import (
 	"github.com/apache/iceberg-go"
 	"github.com/google/uuid"
 
-	"github.com/onceberg/onceberg/internal/isotime"
+	"github.com/onceberg/onceberg/internal/metadata/isotime"
 )
 
 // literal is a value in a filter. Clients send it as the user wrote it, and differ in how they

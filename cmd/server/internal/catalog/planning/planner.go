@@ -8,7 +8,7 @@ import (
 	iceio "github.com/apache/iceberg-go/io"
 
 	"github.com/onceberg/onceberg/generated"
-	"github.com/onceberg/onceberg/internal/work"
+	"github.com/onceberg/onceberg/internal/metadata/work"
 )
 
 // Planner plans scans one part at a time, in bounded memory. It is safe for concurrent use.

@@ -20,7 +20,7 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/internal/catalog/manifests/snapshots"
 	"github.com/onceberg/onceberg/internal/metadata/rawjson"
 	"github.com/onceberg/onceberg/internal/metadata/tables"
-	"github.com/onceberg/onceberg/internal/work"
+	"github.com/onceberg/onceberg/internal/metadata/work"
 )
 
 const (

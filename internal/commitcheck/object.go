@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
-	"github.com/onceberg/onceberg/internal/jsonread"
+	"github.com/onceberg/onceberg/internal/wire/jsonread"
 )
 
 // Object is a table, view or namespace as returned by a load. Requests such as drops and renames

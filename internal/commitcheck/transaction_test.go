@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/onceberg/onceberg/commitcheck"
+	"github.com/onceberg/onceberg/internal/commitcheck"
 )
 
 func changeTo(name, commit string) string {

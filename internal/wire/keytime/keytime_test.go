@@ -6,7 +6,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/onceberg/onceberg/internal/keytime"
+	"github.com/onceberg/onceberg/internal/wire/keytime"
 )
 
 func TestOf(t *testing.T) {

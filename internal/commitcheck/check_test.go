@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/onceberg/onceberg/commitcheck"
+	"github.com/onceberg/onceberg/internal/commitcheck"
 )
 
 // snapshot returns the JSON of a snapshot. The parent -1 means no parent.

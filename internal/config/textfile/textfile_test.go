@@ -3,7 +3,7 @@ package textfile_test
 import (
 	"testing"
 
-	"github.com/onceberg/onceberg/internal/textfile"
+	"github.com/onceberg/onceberg/internal/config/textfile"
 )
 
 func TestDecode(t *testing.T) {

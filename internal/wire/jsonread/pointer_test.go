@@ -3,7 +3,7 @@ package jsonread_test
 import (
 	"testing"
 
-	"github.com/onceberg/onceberg/internal/jsonread"
+	"github.com/onceberg/onceberg/internal/wire/jsonread"
 )
 
 func TestPointerTokens(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/onceberg/onceberg/internal/work"
+	"github.com/onceberg/onceberg/internal/metadata/work"
 	"github.com/onceberg/onceberg/runtime"
 )
 

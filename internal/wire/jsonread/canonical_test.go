@@ -9,7 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/onceberg/onceberg/internal/jsonread"
+	"github.com/onceberg/onceberg/internal/wire/jsonread"
 )
 
 // canonical returns the canonical form of a valid text.

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/onceberg/onceberg/internal/work"
+	"github.com/onceberg/onceberg/internal/metadata/work"
 )
 
 // stalledWriter is the response writer for a client that does not read.

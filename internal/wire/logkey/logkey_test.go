@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/onceberg/onceberg/internal/logkey"
+	"github.com/onceberg/onceberg/internal/wire/logkey"
 )
 
 func TestText(t *testing.T) {

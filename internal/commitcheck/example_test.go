@@ -3,7 +3,7 @@ package commitcheck_test
 import (
 	"fmt"
 
-	"github.com/onceberg/onceberg/commitcheck"
+	"github.com/onceberg/onceberg/internal/commitcheck"
 )
 
 // A server checks a commit whose requirements have failed. Here its snapshot has expired, but the

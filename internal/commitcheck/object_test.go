@@ -3,7 +3,7 @@ package commitcheck_test
 import (
 	"testing"
 
-	"github.com/onceberg/onceberg/commitcheck"
+	"github.com/onceberg/onceberg/internal/commitcheck"
 )
 
 func TestFootprintOfTableOrView(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
-	"github.com/onceberg/onceberg/internal/jsonread"
+	"github.com/onceberg/onceberg/internal/wire/jsonread"
 )
 
 // parseTable reads metadata in one pass, decoding only the history and keeping the other fields as

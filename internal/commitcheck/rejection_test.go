@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/onceberg/onceberg/commitcheck"
+	"github.com/onceberg/onceberg/internal/commitcheck"
 )
 
 func TestConfirmsRefusal(t *testing.T) {
