@@ -1,12 +1,14 @@
 package generator
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"go/token"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 
 	"go.yaml.in/yaml/v4"
 	"golang.org/x/mod/module"
@@ -156,12 +158,15 @@ func DecodeSettings(text string, into any) error {
 	if err := textfile.CheckEntries(text, maxEntries); err != nil {
 		return err
 	}
-	root, syntax := document.DecodeYAML([]byte(text))
+	root, syntax := document.DecodeYAML([]byte(strings.ToValidUTF8(text, document.Unreadable)))
 	if syntax != nil {
 		return fmt.Errorf("line %d: %s", syntax.Line, syntax.Problem)
 	}
 	if root == nil {
 		return nil
+	}
+	if n := findUnreadable(root); n != nil {
+		return fmt.Errorf("line %d: the text is not valid UTF-8", n.Line)
 	}
 	// Templating tools tend to quote numbers and booleans. Unquoted, they still decode into strings.
 	for _, n := range root.Content {
@@ -173,11 +178,37 @@ func DecodeSettings(text string, into any) error {
 	if list, ok := errors.AsType[*yaml.LoadErrors](err); ok {
 		var problems []error
 		for _, e := range list.Errors {
-			problems = append(problems, fmt.Errorf("line %d: %s", e.Mark.Line, e.Message))
+			problems = append(problems, fmt.Errorf("line %d: %s%s", e.Mark.Line, enclosingKey(root, e.Mark), e.Message))
 		}
 		return errorlist.Join(problems...)
 	}
 	return err
+}
+
+// enclosingKey returns "key: " for the top-level key whose value contains a position, or "".
+func enclosingKey(root *yaml.Node, at yaml.Mark) (prefix string) {
+	for i, n := range root.Content {
+		if root.Kind != yaml.MappingNode || cmp.Or(n.Line-at.Line, n.Column-at.Column) > 0 {
+			break
+		}
+		if prefix = ""; i%2 == 1 {
+			prefix = root.Content[i-1].Value + ": "
+		}
+	}
+	return prefix
+}
+
+// findUnreadable returns the first key or value under n that had invalid UTF-8, or nil.
+func findUnreadable(n *yaml.Node) *yaml.Node {
+	for _, child := range n.Content {
+		if found := findUnreadable(child); found != nil {
+			return found
+		}
+	}
+	if strings.Contains(n.Value, document.Unreadable) {
+		return n
+	}
+	return nil
 }
 
 var headerName = regexp.MustCompile("^[A-Za-z0-9!#$%&'*+.^_`|~-]+$")

@@ -1,7 +1,19 @@
-// Package runtime applies each mutation to an Iceberg REST catalog once, even when a client loses
-// the response and retries with the same Idempotency-Key. A [Guard] reserves the key, runs your
-// function, finalizes the record with the response, and replays that response on every retry.
+// Package runtime applies each mutation to an Iceberg REST catalog, or another API, once, even when a
+// client loses the response and retries with the same Idempotency-Key. A [Guard] reserves the key,
+// runs your function, finalizes the record with the response, and replays that response on every retry.
 //
+// Most servers need only these names:
+//
+//   - [Guard], [Config] and [ModeTransactional] set up the guard.
+//   - [WithPrincipal] identifies the caller, so that each key is bound to its user.
+//   - [Error] and [Errorf] describe an error response, and [WriteError] sends one from middleware.
+//   - [SetHeader] sets a response header, and [NotModified] handles an ETag.
+//   - [Middleware], [Protect] and [IcebergOperations] put the guard around existing handlers.
+//
+// # Generated handlers
+//
+// Add them to Echo with the generated Register or, on a group with your authentication, with
+// echov4.Mount.
 // Here is a complete server with one operation. Package catalog contains the handlers that
 // "gen init" generates from the spec, and the other onceberg imports are runtime/sqlguard and
 // store/sqlstore:
@@ -34,21 +46,19 @@
 // The first DELETE /v1/namespaces/sales returns 204. Instead of a 404, a retry gets the same 204
 // with an Idempotency-Replayed: true header.
 //
-// # Basic usage
+// # Existing handlers
 //
-// The starter server created by "gen init" uses only the following:
+// Install [Middleware] after authentication, and wrap both in [Protect]:
 //
-//   - [Guard], [Config] and [ModeTransactional] set up the guard.
-//   - [Error] and [Errorf] describe an error response, and [WriteError] sends one from middleware.
-//   - [WithPrincipal] identifies the caller, so that each key is bound to its user.
-//   - [SetHeader] sets a response header, and [NotModified] handles an ETag.
+//	handler := runtime.Middleware(guard, runtime.IcebergOperations())(router)
+//	handler = runtime.Protect(authenticate(handler), guard)
+//
+// For your own spec, pass the generated Operations to both. Handlers that were generated for net/http
+// take the place of Middleware and the router. Packages echov4 and echov5 have the same functions for
+// Echo.
 //
 // # Advanced usage
 //
-//   - Handwritten handlers: [Protect], [Middleware] and [IcebergOperations]. For Echo, use package
-//     echov4 or echov5.
-//   - Generated handlers on routers other than Echo: wrap them and your authentication in
-//     [Protect].
 //   - Custom stores: [NewGuard].
 //   - Authorization: [Request] in Config.Authorize, and [Principal].
 //   - Inspecting the request: [Key], [PathValue], [RawPathValue], [RawBody], [RequestHeader] and,

@@ -61,7 +61,11 @@ func (c *converter) convert(y *yaml.Node, depth int) *Node {
 		// JSON has no dates, and no numbers like 089. normalize converts such strings where OpenAPI
 		// requires a number.
 		n.Kind = String
-		n.Text = strings.ReplaceAll(y.Value, spacedColon, ":")
+		n.Text = strings.ReplaceAll(y.Value, Unreadable, "\ufffd")
+		if n.Text != y.Value {
+			n.setLoadError("the text is not valid UTF-8")
+		}
+		n.Text = strings.ReplaceAll(n.Text, spacedColon, ":")
 	default:
 		n.setLoadError("the YAML tag %s is not supported", tag)
 	}

@@ -11,7 +11,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-	"unicode/utf8"
+	"strings"
 
 	"go.yaml.in/yaml/v4"
 )
@@ -97,6 +97,10 @@ func (d *Document) Clone() *Document {
 
 var jsonString = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
 
+// Unreadable stands in for invalid UTF-8, which the YAML library would reject even in a comment or a
+// description. It is a Unicode noncharacter, reserved for internal use.
+const Unreadable = "\ufdd0"
+
 // parseYAML parses YAML or JSON.
 func parseYAML(text string) (root *yaml.Node, loadErr *Error) {
 	defer func() { // the library panics on some malformed inputs
@@ -106,8 +110,8 @@ func parseYAML(text string) (root *yaml.Node, loadErr *Error) {
 		}
 	}()
 
-	data := []byte(text)
-	if json.Valid(data) && utf8.Valid(data) { // json.Unmarshal would silently replace invalid UTF-8
+	data := []byte(strings.ToValidUTF8(text, Unreadable))
+	if json.Valid(data) {
 		// YAML doesn't support JSON's \/ escape or surrogate pairs, so requote the strings.
 		data = jsonString.ReplaceAllFunc(data, func(quoted []byte) []byte {
 			var text string

@@ -24,8 +24,8 @@ func TestParseErrors(t *testing.T) {
 	for _, c := range []struct{ name, source, want string }{
 		{"an empty file", "", "api:1: the spec is empty"},
 		{"comments only", "# nothing\n", "api:1: the spec is empty"},
-		{"invalid UTF-8", "openapi: 3.1.1\ninfo: \xff\n", "api:2: invalid YAML: invalid leading UTF-8 octet (value: 255)"},
-		{"invalid UTF-8 in JSON", "{\n\"a\": \"\xff\"}", "api:2: invalid YAML: invalid leading UTF-8 octet (value: 255)"},
+		{"invalid UTF-8", "openapi: 3.1.1\ninfo: \xff\n", "api:2:7: the text is not valid UTF-8 (at #/info)"},
+		{"invalid UTF-8 in JSON", "{\"openapi\": \"3.1.1\",\n\"info\": \"\xff\"}", "api:2:9: the text is not valid UTF-8 (at #/info)"},
 		{"a control character", "a: b\nc: \x07\n", "api:2: invalid YAML: control characters are not allowed (value: 7)"},
 		{"a string", "Hello.\n", "api:1:1: not an OpenAPI spec: expected an object, got a string"},
 		{"null", "---\n~\n", "api:1: the spec is empty"},
@@ -90,6 +90,7 @@ func TestParseKeepsAllValues(t *testing.T) {
 		{"no space after a colon", version + "x: {a:[1], b: ',c:[d]'}", `{"x":{"a":[1],"b":",c:[d]"}}`},
 		{"UTF-16", "\xff\xfe" + strings.Join(strings.Split(version+"a: ", ""), "\x00") + "\x00\xe9\x00", `{"a":"é"}`},
 		{"a final separator", version + "a: b\n---\n", `{"a":"b"}`},
+		{"Latin-1 in a comment", version + "a: b # \xe9\n", `{"a":"b"}`},
 		{"a byte order mark", "\ufeff" + version + "a: b\n", `{"a":"b"}`},
 		{
 			"JSON with tabs and escapes", "{\"openapi\": \"3.1.1\",\n\t\"a\": \"\\ud83d\\ude00 \\/ \\\" \\u0001\",\r\n\t\"<<\": -1.50E+2}",

@@ -14,7 +14,7 @@ import (
 	"regexp"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )

@@ -17,7 +17,7 @@ import (
 	"strconv"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 )

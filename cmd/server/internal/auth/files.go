@@ -24,7 +24,8 @@ import (
 func parseLines(content []byte, parse func(line string) error) error {
 	lines := bufio.NewScanner(bytes.NewReader(content))
 	for number := 1; lines.Scan(); number++ {
-		line := strings.TrimSpace(lines.Text())
+		// In concatenated files, a byte order mark would turn a comment into a signing key.
+		line := strings.TrimSpace(strings.TrimPrefix(lines.Text(), "\ufeff"))
 		if line == "" || strings.HasPrefix(line, "#") {
 			continue
 		}

@@ -235,7 +235,7 @@ func TestIssuedTokens(t *testing.T) {
 
 	_, s = startWithClients(t, c)
 	sv = open(t, s, c.now)
-	overwrite(t, s.TokenKeyFile, strings.Repeat("n", 32)+"\n"+strings.Repeat("k", 32)+"\n")
+	overwrite(t, s.TokenKeyFile, strings.Repeat("n", 32)+"\n\ufeff# not a key\n"+strings.Repeat("k", 32)+"\n")
 	if err := sv.Reload(); err != nil {
 		t.Fatal(err)
 	}

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/onceberg/onceberg/cmd/server/internal/catalog"
 )
@@ -77,15 +77,23 @@ type ruleYAML struct {
 }
 
 var (
-	yamlWrongType  = regexp.MustCompile("(?s)cannot unmarshal [^`]*?( `.*?`)? into [^\n]*")
+	yamlWrongType  = regexp.MustCompile("(?s)cannot construct .*")
 	yamlUnknownKey = regexp.MustCompile("field (.*) not found in type .*")
 )
 
 // describeYAMLError rewords a decoding error without its Go types. It also omits the quoted value,
 // which could be a secret if the setting points at the wrong file.
 func describeYAMLError(err error) string {
-	text := yamlWrongType.ReplaceAllString(err.Error(), "expected a list of mappings under the key 'rules'")
-	return yamlUnknownKey.ReplaceAllString(text, "unknown key $1")
+	e, ok := errors.AsType[*yaml.LoadError](err)
+	if !ok {
+		return err.Error()
+	}
+	text := yamlWrongType.ReplaceAllString(e.Message, "expected a list of mappings under the key 'rules'")
+	text = yamlUnknownKey.ReplaceAllString(text, "unknown key $1")
+	if e.Mark.Line == 0 {
+		return text
+	}
+	return fmt.Sprintf("line %d: %s", e.Mark.Line, text)
 }
 
 // ParseRules parses a YAML file with a list of rules:
