@@ -22,7 +22,7 @@ func TestReadConfigErrors(t *testing.T) {
 		"only:\n- a\n- [b]":                  "line 3: only: cannot construct !!seq into string",
 		"rules: {a: drop}":                   "line 1: rules: cannot construct !!str `drop`",
 		"- spec":                             "line 1: cannot construct !!seq",
-		"rules: &a {<<: *a}":                 "line 1: rules: merge-key: cyclic merge alias",
+		"rules: &a {<<: *a}":                 "line 1: merge-key: cyclic merge alias",
 		"colour: red":                        "line 1: field colour not found",
 		"rules: {a: {efect: drop}}":          "line 1: rules: field efect not found",
 		"spec: a\n---\nsecret-fields: [b]":   "line 2: the file contains more than one YAML document",

@@ -117,7 +117,7 @@ func TestInvalidRules(t *testing.T) {
 		"rules: []\n---\nrules: []\n":    "more than one document",
 		"rules: []\n---\n{":              "more than one document",
 		"- rules\n- []\n":                "line 1: expected a list of mappings",
-		"rules: [":                       "line 1",
+		"rules: [\n":                     "line 2",
 		"rules:\n  - ann\n":              "line 2: expected a list of mappings",
 		"rules:\n  - {}\n":               "rule 1: principal: missing required key",
 		"rules:\n  - {principal: ann}\n": "actions: must be a list",
