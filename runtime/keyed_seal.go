@@ -1,11 +1,11 @@
 package runtime
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"html"
 	"maps"
 	"net/http"
 	"net/url"
@@ -57,18 +57,22 @@ func (k *keyedRequest) echoesPassword(header http.Header, body []byte) bool {
 		value, _, _ := k.state.pathValue(name)
 		passwords = append(passwords, value)
 	}
+	passwords = slices.DeleteFunc(passwords, func(password string) bool { return len(password) < minEchoLength })
+	if len(passwords) == 0 {
+		return false
+	}
+	text := header.Get("Location") + "\n" + string(body)
+	text += html.UnescapeString(text)
 	return slices.ContainsFunc(passwords, func(password string) bool {
-		return len(password) >= minEchoLength && slices.ContainsFunc(spellingsOf(password), func(text string) bool {
-			return bytes.Contains(body, []byte(text)) || strings.Contains(header.Get("Location"), text)
-		})
+		return slices.ContainsFunc(spellingsOf(password), func(spelling string) bool { return strings.Contains(text, spelling) })
 	})
 }
 
-// spellingsOf returns a value as it appears in text, in JSON and in a path.
+// spellingsOf returns a value as it appears in text, in JSON and in a URL.
 func spellingsOf(value string) []string {
 	escaped, _ := json.Marshal(value) // a string can't fail
 	quoted := strconv.Quote(value)
-	return []string{value, string(escaped[1 : len(escaped)-1]), quoted[1 : len(quoted)-1], url.PathEscape(value)}
+	return []string{value, string(escaped[1 : len(escaped)-1]), quoted[1 : len(quoted)-1], url.PathEscape(value), url.QueryEscape(value)}
 }
 
 // hasNewValue reports whether withheld has anything but the request's own cookies, which CSRF and

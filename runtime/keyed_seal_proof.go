@@ -1,13 +1,15 @@
 package runtime
 
 import (
+	"bytes"
 	"encoding/json"
-	"net/http"
+	"mime"
+	"mime/multipart"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/onceberg/onceberg/runtime/internal/binding"
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 )
 
@@ -34,13 +36,14 @@ func (k *keyedRequest) hasProofOfOwner(principal string) bool {
 // sharedPrincipals are the usual names for a caller who hasn't signed in.
 var sharedPrincipals = []string{"anonymous", "anon", "guest", "public", "nobody", "unauthenticated"}
 
+// userHeader matches the names under which gateways pass on who has signed in.
+var userHeader = regexp.MustCompile(`(?i)user|login|email|principal|subject|identity|consumer|client-id|-sub$`)
+
 // isNamedByGateway reports whether the principal comes from a header, as it does behind a gateway
 // that checks and removes the token.
 func (k *keyedRequest) isNamedByGateway(principal, user string) bool {
 	for name, values := range k.entryRequest().Header {
-		isOwnChoice := name == http.CanonicalHeaderKey(k.state.op.KeyHeader) || name == "Content-Length"
-		namesUser := slices.Contains(values, user) || slices.Contains(values, principal)
-		if namesUser && !isOwnChoice && !binding.IsTenantHeader(name, k.g.cfg.TenantHeaders) {
+		if (slices.Contains(values, user) || slices.Contains(values, principal)) && userHeader.MatchString(name) {
 			return true
 		}
 	}
@@ -59,7 +62,12 @@ func (k *keyedRequest) sentValues(names []string) (values []string) {
 	}
 	var body any
 	var form url.Values
-	if !httpmsg.IsJSON(k.r.Header) || json.Unmarshal(k.state.body, &body) != nil {
+	if _, parameters, _ := mime.ParseMediaType(k.r.Header.Get("Content-Type")); parameters["boundary"] != "" {
+		// The body is already in memory, and this limit keeps its files off the disk.
+		if parts, err := multipart.NewReader(bytes.NewReader(k.state.body), parameters["boundary"]).ReadForm(httpmsg.MaxBody); err == nil {
+			form = parts.Value
+		}
+	} else if !httpmsg.IsJSON(k.r.Header) || json.Unmarshal(k.state.body, &body) != nil {
 		form, _ = url.ParseQuery(string(k.state.body))
 	}
 	query := k.r.URL.Query()

@@ -68,7 +68,8 @@ func TestSealedResponseIsReplayedWhole(t *testing.T) {
 		{"declared header", 200, "X-Token", "hidden", "application/json", `{}`, true},
 		{"cookie", 200, "Set-Cookie", "id=hidden", "application/json", `{}`, true},
 		{"undeclared setting", 200, "", "", "application/json", `{"config":{"db":{"password":"hidden"}}}`, true},
-		{"ordinary settings", 200, "", "", "application/json", `{"config":{"max_tokens":4,"region":"eu"}}`, false},
+		{"ordinary settings", 200, "", "", "application/json", `{"config":{"max_tokens":"4","tokenizer":"bpe","session_timeout":"5m"}}`, false},
+		{"group of secret settings", 200, "", "", "application/json", `{"config":{"credentials":{"pass":"hidden"}}}`, true},
 		{"no secret", 200, "", "", "application/json", `{"token":null}`, false},
 		{"error in plain text", 409, "", "", "text/plain", "taken", false},
 	} {
@@ -145,6 +146,9 @@ func TestWhoGetsSealedResponse(t *testing.T) {
 		{"same principal, no token", "1", as("ann", bearer("a")), request{user: "ann"}, false},
 		{"same session", "1", as("ann", cookie("sid=a; _ga=1")), as("ann", cookie("_ga=2; sid=a")), true},
 		{"other session", "1", as("ann", cookie("sid=a")), as("ann", cookie("sid=b")), false},
+		{"only a CSRF token", "1", as("ann", cookie("csrftoken=a")), as("ann", cookie("csrftoken=a")), false},
+		{"new CSRF token", "1", as("ann", cookie("sid=a; csrftoken=a")), as("ann", cookie("sid=a; csrftoken=b")), true},
+		{"named by chance", "1", as("1", http.Header{"Dnt": {"1"}}), as("1", http.Header{"Dnt": {"1"}}), false},
 		{"named by a gateway", "1", request{user: "ann"}, request{user: "ann"}, true},
 		{"shared principal", "", as("website", nil), as("website", nil), false},
 		{"shared principal that the retry names", "", as("website", nil), request{user: "website"}, false},
@@ -255,6 +259,11 @@ func TestRenewedCookieIsNotSealed(t *testing.T) {
 	})
 }
 
+// databaseStore looks like a SQL store to the guard.
+type databaseStore struct{ store.Store }
+
+func (databaseStore) IsOutage(context.Context, error) bool { return false }
+
 func TestRandomSealKeyIsLoggedOnce(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
@@ -265,7 +274,7 @@ func TestRandomSealKeyIsLoggedOnce(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			var records store.Store = newMemory(t)
 			if test.isDurable {
-				records = struct{ store.Store }{records}
+				records = databaseStore{records}
 			}
 			withKey := func(cfg *runtime.Config) { cfg.SealKey = []byte(test.key) }
 			server := newServerWithStore(t, records, respondWith(200, tokenResponse), withKey).serveOnly(newSignUp())
@@ -307,14 +316,20 @@ func TestSecretInPathIsNotStored(t *testing.T) {
 
 func TestEchoedPasswordIsSealed(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		const rejection = `{"message":"\"hidden\u003c\" is too short"}`
-		op := newSignUp()
-		op.Passwords = []string{"password"}
-		server := newServer(t, respondWith(400, rejection)).serveOnly(op)
-		r := request{path: op.Path, key: newKey(), body: `{"password":"hidden<"}`}
-		server.send(r).want(400, rejection)
-		server.wantNoSecretIn(r.key)
-		server.send(r).wantReplay(400, rejection)
-	})
+	const multipart = "--b\r\nContent-Disposition: form-data; name=password\r\n\r\nhidden+<\r\n--b--\r\n"
+	for _, test := range []struct{ media, body, rejection string }{
+		{"application/json", `{"password":"hidden+<"}`, `{"message":"hidden+\u003c is too short"}`},
+		{"application/x-www-form-urlencoded", "password=hidden%2B%3C", `{"form":"<input value='hidden&#43;&lt;'>"}`},
+		{"multipart/form-data; boundary=b", multipart, `{"next":"/again?password=hidden%2B%3C"}`},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			op := newSignUp()
+			op.Passwords = []string{"password"}
+			server := newServer(t, respondWith(400, test.rejection)).serveOnly(op)
+			r := request{path: op.Path, key: newKey(), body: test.body, header: http.Header{"Content-Type": {test.media}}}
+			server.send(r).want(400, test.rejection)
+			server.wantNoSecretIn(r.key)
+			server.send(r).wantReplay(400, test.rejection)
+		})
+	}
 }

@@ -123,7 +123,7 @@ func TestErrors(t *testing.T) {
 		"bad package":          {[]string{"--spec", payments, "--package", "a-b"}, `package: "a-b"`},
 		"bad runtime":          {[]string{"--spec", payments, "--runtime", "not a path"}, `runtime: malformed import path "not a path"`},
 		"a relative runtime":   {[]string{"--spec", payments, "--runtime", "../runtime"}, `runtime: malformed import path "../runtime"`},
-		"unknown secret field": {[]string{"--spec", payments, "--secret-fields", "amount,tokn"}, `secret-fields: no success response in the spec has a property "tokn"`},
+		"unknown secret field": {[]string{"--spec", payments, "--secret-fields", "amount,tokn"}, `secret-fields: no stored response in the spec has a property "tokn"`},
 		"bad header":           {[]string{"--spec", payments, "--header", "a b"}, `header: "a b"`},
 		"bad doc-comments":     {[]string{"--spec", payments, "--doc-comments", "some"}, "not one of spec, summaries, none"},
 		"summaries file":       {[]string{"--spec", payments, "--doc-comments", "summaries"}, "summaries:"},

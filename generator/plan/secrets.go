@@ -55,7 +55,7 @@ func looksSecret(name string) bool {
 func (x *secretIndex) isSecretProperty(owner *document.Node, name string, schema *document.Node) bool {
 	if x.isSecretName(name) {
 		isCode := codeName.MatchString(lettersOf(name))
-		if x.isIceberg || containsFold(x.opts.SecretFields, name) || !x.isPlain(schema, isCode, maxDepth) {
+		if containsFold(x.opts.SecretFields, name) || !x.isPlain(schema, isCode, maxDepth) {
 			return true
 		}
 	}

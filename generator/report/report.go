@@ -56,7 +56,8 @@ type Operation struct {
 	ComparedHeaders []string `json:"compared_headers,omitempty"`
 
 	isOtherAPI   bool // the operation has a key and is not part of a catalog API
-	status       int  // the default success status
+	hasPassword  bool
+	status       int // the default success status
 	invalidReads []reads.Invalid
 	source       generator.Source
 }
@@ -74,7 +75,7 @@ func New(a *generator.Analysis) Report {
 			ID: op.ID, Method: op.Method, Path: op.Path, Idempotent: op.Idempotent, DeclaredAt: op.DeclaredAt,
 			FinalStatuses: op.FinalStatuses, ReleasedStatuses: op.ReleasedStatuses, StateUnknown: op.StateUnknown,
 			SecretFields: op.SecretFields(), Sealed: op.IsSealed(), ComparedHeaders: compared, Rule: ruleOf(op),
-			status: op.Status, isOtherAPI: op.KeyShape != "",
+			status: op.Status, isOtherAPI: op.KeyShape != "", hasPassword: len(op.Passwords) > 0,
 			invalidReads: reads.FindInvalid(a.Repaired, a.Plan, index, op), source: a.Source(),
 		})
 	}

@@ -66,6 +66,10 @@ func writeKeyed(text *strings.Builder, op Operation, routes *plan.Index) {
 	if op.StateUnknown {
 		rejection = `gets "state unknown" instead of a 4xx if the request was applied`
 	}
+	hash := ""
+	if op.hasPassword {
+		hash = "slow, because the request declares a password; rate-limit it ahead of the guard"
+	}
 	sealed := ""
 	if op.Sealed {
 		sealed = "a response with these secrets is encrypted; set Config.SealKey"
@@ -86,6 +90,7 @@ func writeKeyed(text *strings.Builder, op Operation, routes *plan.Index) {
 		{"released", strings.Join(op.ReleasedStatuses, ", ")},
 		{"secrets", strings.Join(op.SecretFields, ", ")},
 		{"sealed", sealed},
+		{"hash", hash},
 		{"must repeat", strings.Join(op.ComparedHeaders, ", ")},
 	} {
 		if line[1] != "" {

@@ -31,8 +31,13 @@ func ExampleStore_Transact() {
 	}
 	defer records.Close()
 
+	reloadCache := func(ctx context.Context) {
+		count, err := sqlstore.DB(ctx, db).NewSelect().Table("tables").Count(ctx)
+		fmt.Println("cached tables:", count, err)
+	}
 	createTable := func(ctx context.Context) (store.Outcome, store.Decision, error) {
 		sqlstore.OnRollback(ctx, func() { fmt.Println("delete the upload") })
+		sqlstore.OnCommit(ctx, func() { reloadCache(ctx) })
 		if _, err := sqlstore.DB(ctx, db).ExecContext(ctx, "INSERT OR IGNORE INTO tables VALUES ('orders')"); err != nil {
 			return store.Outcome{}, store.Abort, err
 		}
@@ -57,6 +62,7 @@ func ExampleStore_Transact() {
 		}
 	}
 	// Output:
+	// cached tables: 1 <nil>
 	// created
 	// replayed 200 {"metadata":{}}
 }

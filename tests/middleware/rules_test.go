@@ -106,12 +106,13 @@ func TestReplayOfNewOperations(t *testing.T) {
 	for name, c := range map[string]struct {
 		rule        *runtime.Rule
 		hasLoad     bool
+		firstCaller int // without a load, nothing supplies the secret
 		otherCaller int // the status for a caller with other credentials and all rights
 	}{
-		"no rule":                  {&runtime.Rule{Effect: "unknown"}, true, 500},
-		"a derived rule":           {update, true, 200},
-		"the load is missing":      {update, false, 500},
-		"an object without a UUID": {&runtime.Rule{Effect: "update", Name: "path", Load: indexPath, Returns: []string{"*"}}, true, 500},
+		"no rule":                  {&runtime.Rule{Effect: "unknown"}, true, 200, 500},
+		"a derived rule":           {update, true, 200, 200},
+		"the load is missing":      {update, false, 500, 500},
+		"an object without a UUID": {&runtime.Rule{Effect: "update", Name: "path", Load: indexPath, Returns: []string{"*"}}, true, 200, 500},
 	} {
 		for position, serve := range guardPositions {
 			synctest.Test(t, func(t *testing.T) {
@@ -129,7 +130,9 @@ func TestReplayOfNewOperations(t *testing.T) {
 				})
 				retry := func(token string) int {
 					got := send(server, "POST "+indexURL, key, "Authorization", token)
-					if got.Code == 500 {
+					if got.Code == 200 && got.Body.String() != response {
+						t.Errorf("%s, %s: got the partial response %s", name, position, got.Body)
+					} else if got.Code == 500 && token == "other" {
 						wantError(t, got, 500, runtime.TypeStateUnknown)
 					}
 					return got.Code
@@ -140,9 +143,9 @@ func TestReplayOfNewOperations(t *testing.T) {
 				}
 				first, other := retry("first"), retry("other")
 				isRevoked = true
-				if revoked := retry("first"); first != 200 || other != c.otherCaller || revoked == 200 {
-					t.Errorf("%s, %s: got %d for the original caller, %d for another and %d after revocation; want 200, %d and not 200",
-						name, position, first, other, revoked, c.otherCaller)
+				if revoked := retry("first"); first != c.firstCaller || other != c.otherCaller || revoked == 200 {
+					t.Errorf("%s, %s: got %d for the original caller, %d for another and %d after revocation; want %d, %d and not 200",
+						name, position, first, other, revoked, c.firstCaller, c.otherCaller)
 				}
 			})
 		}

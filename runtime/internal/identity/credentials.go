@@ -57,8 +57,12 @@ func isCredential(name string) bool {
 	return secretname.Matches(name)
 }
 
-// tokenName matches the names of headers, parameters and cookies that hold a secret credential.
-var tokenName = regexp.MustCompile(`(?i)(sess(ion)?[-_.]?(id)?|(^|[^a-z])sid|auth|authorization|token|jwt|secret|key|password)$`)
+// tokenName matches the lowercase names of headers, parameters and cookies that hold a secret
+// credential, unless otherTokenName does too.
+var (
+	tokenName      = regexp.MustCompile(`(sess(ion)?[-_.]?(id)?|(^|[^a-z])(sid|pat)|auth|authorization|token|jwt|secret|key|password)$`)
+	otherTokenName = regexp.MustCompile(`idempot|[cx]srf|tenant`)
+)
 
 // Tokens returns the client certificate, and the headers, query parameters and cookies that are
 // named like a secret credential. The result must not be stored, even as a fast hash.
@@ -70,7 +74,7 @@ func Tokens(r *http.Request) (tokens []string) {
 	for _, fields := range []map[string][]string{r.Header, r.URL.Query(), cookies} {
 		for name, values := range fields {
 			name = strings.ToLower(name)
-			if value := strings.Join(values, "\n"); value != "" && tokenName.MatchString(name) && !strings.Contains(name, "idempot") {
+			if value := strings.Join(values, "\n"); value != "" && tokenName.MatchString(name) && !otherTokenName.MatchString(name) {
 				tokens = append(tokens, name+"\n"+value)
 			}
 		}

@@ -3,6 +3,7 @@ package outcome
 import (
 	"bytes"
 	"encoding/json"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -78,10 +79,10 @@ func (s *secretScan) isSecret(name []byte, isSetting bool) bool {
 	next := s.json // reading from a copy does not advance s.json
 	isText := next.Peek() == '"'
 	// In a settings map, any value except a boolean may be a secret. Elsewhere, only a string with
-	// a setting's name, or somewhere in another API's config, can be.
+	// a setting's name can be.
 	mayBeSecretSetting := isSetting && !slices.Contains([]byte{'t', 'f'}, next.Peek())
 	if isText && !isSetting {
-		mayBeSecretSetting = secretname.IsSetting(name) || (!s.isIceberg && slices.ContainsFunc(s.path, isConfig))
+		mayBeSecretSetting = secretname.IsSetting(name)
 	}
 	if mayBeSecretSetting {
 		if secretname.Matches(string(name)) {
@@ -91,7 +92,7 @@ func (s *secretScan) isSecret(name []byte, isSetting bool) bool {
 	}
 
 	if !s.isIceberg {
-		return false
+		return slices.ContainsFunc(s.path, isConfig) && isSecretInConfig(name, next)
 	}
 	if isText && len(s.path) == 1 && string(name) == "config" { // can't be split into settings
 		return true
@@ -102,6 +103,20 @@ func (s *secretScan) isSecret(name []byte, isSetting bool) bool {
 // isConfig reports whether a field is likely to hold settings that its spec doesn't list.
 func isConfig(name []byte) bool {
 	return bytes.EqualFold(name, []byte("config")) || bytes.EqualFold(name, []byte("configs"))
+}
+
+// plainSetting matches the names of settings that only concern a secret, or a language model's tokens.
+var plainSetting = regexp.MustCompile(`(?i)(timeout|ttl|policy|type|mode|name|length|limit|count|enabled|` +
+	`tokeni[sz]er|max\w*tokens|(bos|eos|pad)_token)$`)
+
+// isSecretInConfig reports whether a value within another API's config looks like a secret.
+func isSecretInConfig(name []byte, value jsonread.Reader) bool {
+	kind := value.Peek()
+	if kind != '"' && kind != '{' && kind != '[' {
+		return false
+	}
+	isNamed := secretname.Matches(string(name)) && !plainSetting.Match(name)
+	return isNamed || (kind == '"' && secretname.InURL(string(value.Text())))
 }
 
 // add records the current value as a secret.
