@@ -24,7 +24,6 @@ import (
 	"github.com/onceberg/onceberg/generator/internal/spelling"
 	"github.com/onceberg/onceberg/generator/plan"
 	"github.com/onceberg/onceberg/generator/repair"
-	"github.com/onceberg/onceberg/internal/codegen/icebergspec"
 	"github.com/onceberg/onceberg/internal/config/textfile"
 )
 
@@ -110,7 +109,7 @@ func analyze(spec []byte, c Settings, allowMissing bool) (*Analysis, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := &Analysis{Read: read, config: c, isIceberg: icebergspec.Matches(read)}
+	a := &Analysis{Read: read, config: c, isIceberg: read.IsIceberg()}
 	if err := a.chooseHeader(); err != nil {
 		return nil, err
 	}

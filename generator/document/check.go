@@ -20,6 +20,16 @@ func (d *Document) OpenAPIVersion() string { return d.Root.Get("openapi").Str() 
 // Is31 reports whether the spec uses OpenAPI 3.1 schemas, which is also true of OpenAPI 3.2.
 func (d *Document) Is31() bool { return d.OpenAPIVersion() >= "3.1" }
 
+// IsIceberg reports whether the spec is Iceberg's or extends it.
+func (d *Document) IsIceberg() bool {
+	for path := range d.PathItems() {
+		if strings.Contains(path, "/{prefix}/namespaces") {
+			return true
+		}
+	}
+	return d.Lookup(SchemaPointer("IcebergErrorResponse")) != nil
+}
+
 // Check returns the result of Problems as one error, or nil. It also rejects a spec without
 // operations.
 func (d *Document) Check() error {

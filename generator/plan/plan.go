@@ -12,7 +12,6 @@ import (
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/internal/errorlist"
 	"github.com/onceberg/onceberg/generator/internal/setting"
-	"github.com/onceberg/onceberg/internal/codegen/icebergspec"
 )
 
 // Plan describes the operations of a spec.
@@ -97,7 +96,7 @@ func Build(original, repaired *document.Document, opts Options) (*Plan, error) {
 		opts:        opts,
 		header:      cmp.Or(opts.Header, DefaultHeader),
 		index:       newSecretIndex(original, opts),
-		isIceberg:   icebergspec.Matches(original),
+		isIceberg:   original.IsIceberg(),
 		headerNames: map[string]bool{},
 	}
 	b.shapes = b.newShapeBuilder()

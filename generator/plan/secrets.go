@@ -10,7 +10,6 @@ import (
 	"unicode"
 
 	"github.com/onceberg/onceberg/generator/document"
-	"github.com/onceberg/onceberg/internal/codegen/icebergspec"
 )
 
 // A response property is secret if its name, reduced to lowercase letters, matches secretName or
@@ -175,7 +174,7 @@ func newSecretIndex(spec *document.Document, opts Options) *secretIndex {
 		}
 	}
 	return &secretIndex{
-		spec: spec, opts: opts, isIceberg: icebergspec.Matches(spec),
+		spec: spec, opts: opts, isIceberg: spec.IsIceberg(),
 		credentials: credentials, secretNames: map[string]bool{}, properties: map[string]bool{},
 		parents: map[*document.Node][]*document.Node{}, hasSecret: map[*document.Node]bool{}, parts: map[*document.Node][]secretPart{},
 	}

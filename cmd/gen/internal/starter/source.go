@@ -7,7 +7,6 @@ import (
 
 	"github.com/onceberg/onceberg/generator"
 	"github.com/onceberg/onceberg/generator/document"
-	"github.com/onceberg/onceberg/internal/codegen/icebergspec"
 	"github.com/onceberg/onceberg/internal/config/textfile"
 )
 
@@ -19,7 +18,7 @@ func derivesFromIceberg(d *document.Document) bool {
 	for _, op := range d.Operations() {
 		hasCreateView = hasCreateView || op.Get("operationId").Str() == "createView"
 	}
-	return icebergspec.Matches(d) || (hasCreateView && hasName(d, "raw", "TableMetadata") && hasName(d, "raw", "ViewMetadata"))
+	return d.IsIceberg() || (hasCreateView && hasName(d, "raw", "TableMetadata") && hasName(d, "raw", "ViewMetadata"))
 }
 
 // isOtherAPI reports whether text is the OpenAPI spec of an API other than Iceberg's.
