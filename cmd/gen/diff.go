@@ -10,15 +10,12 @@ import (
 
 	"github.com/onceberg/onceberg/generator"
 	"github.com/onceberg/onceberg/generator/report"
-	"github.com/onceberg/onceberg/internal/codegen/requestdiff"
 )
 
-// diffResult adds the request changes to the JSON of a report.Diff, which includes them only in its
-// text output.
+// diffResult is a report.Diff whose text output depends on --brief.
 type diffResult struct {
 	report.Diff
-	Requests []requestdiff.Change `json:"requests"`
-	brief    bool
+	brief bool
 }
 
 func (r diffResult) WriteText(w io.Writer) error {
@@ -62,11 +59,10 @@ func newDiffCommand(c *config) *cobra.Command {
 			}
 			printWarnings(cmd, specs[1].BriefWarnings())
 			warnAboutNewMutations(cmd.ErrOrStderr(), specs[0].Plan, specs[1].Plan, settings)
-			result := diffResult{diff, requestdiff.Compare(specs[0], specs[1]), brief}
-			if err := writeResult(cmd, format, result); err != nil {
+			if err := writeResult(cmd, format, diffResult{diff, brief}); err != nil {
 				return err
 			}
-			if exitCode && len(diff.Changes)+len(diff.Go)+len(result.Requests) > 0 {
+			if exitCode && len(diff.Changes)+len(diff.Go)+len(diff.Requests) > 0 {
 				return errFindings
 			}
 			return nil

@@ -30,9 +30,8 @@ type GoChange struct {
 	Breaks []string `json:"breaks"` // Servers if existing code may stop compiling or change meaning
 }
 
-// CompareWithCode is like Compare, but also generates the code for both specs and sets Diff.Go. The
-// text output then also lists the changes that make handlers reject a request or route it to a
-// different function.
+// CompareWithCode is like Compare, but also generates the code for both specs and sets Diff.Go and
+// Diff.Requests.
 func CompareWithCode(old, new *generator.Analysis) (Diff, error) {
 	before, err := readSymbols(old)
 	if err != nil {
@@ -44,7 +43,7 @@ func CompareWithCode(old, new *generator.Analysis) (Diff, error) {
 	}
 	d := Compare(old, new)
 	d.Go = compareSymbols(before, after)
-	d.requests = requestdiff.Compare(old, new)
+	d.Requests = requestdiff.Compare(old, new)
 	return d, nil
 }
 
@@ -190,7 +189,7 @@ func (s symbol) String() string {
 // writeCode writes the non-empty sections about keys, rules, requests and Go code.
 func (d Diff) writeCode(w io.Writer, brief bool) {
 	var keys, rules, requests []string
-	for _, c := range d.requests {
+	for _, c := range d.Requests {
 		requests = append(requests, c.String())
 	}
 	for _, c := range d.Rules {

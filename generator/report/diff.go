@@ -24,9 +24,12 @@ type Diff struct {
 	Changes []Change     `json:"changes"`
 	// Sealed lists the operations that only the new spec makes the guard seal; see Operation.Sealed.
 	Sealed []string `json:"sealed,omitempty"`
+	// Requests lists the changes that make handlers reject a request that they used to accept, or
+	// route it to a different function. Each has a Place, an Effect and the affected Operations.
+	// Only CompareWithCode sets it.
+	Requests []requestdiff.Change `json:"requests,omitzero"`
 
 	usages        map[string]*usage // by place
-	requests      []requestdiff.Change
 	source        generator.Source
 	newOperations []plan.Operation
 
@@ -298,8 +301,8 @@ func (d Diff) write(w io.Writer, brief bool) error {
 			fmt.Fprintln(w, c.describe())
 		}
 	}
-	if len(d.requests) > 0 {
-		fmt.Fprintf(w, "%s requests that used to be accepted\n", count(len(d.requests), "change affects", "changes affect"))
+	if len(d.Requests) > 0 {
+		fmt.Fprintf(w, "%s requests that used to be accepted\n", count(len(d.Requests), "change affects", "changes affect"))
 	}
 	if len(d.Go) > 0 {
 		fmt.Fprintf(w, "%s, %d may break your code\n", count(len(d.Go), "Go symbol differs", "Go symbols differ"), d.breakingGoChanges())

@@ -14,7 +14,7 @@ import (
 
 	"github.com/onceberg/onceberg/generator"
 	"github.com/onceberg/onceberg/generator/plan"
-	"github.com/onceberg/onceberg/internal/codegen/requestdiff"
+	"github.com/onceberg/onceberg/generator/report"
 	"github.com/onceberg/onceberg/internal/testkit/upstream"
 )
 
@@ -67,7 +67,10 @@ func TestCorpusDiffExplainsRejectedRequests(t *testing.T) {
 // differently.
 func compareServers(t *testing.T, old, new specServer) (affected int) {
 	t.Helper()
-	changes := requestdiff.Compare(old.Analysis, new.Analysis)
+	diff, err := report.CompareWithCode(old.Analysis, new.Analysis)
+	if err != nil {
+		t.Fatal(err)
+	}
 	accepted := 0
 	for _, op := range old.Plan.Operations {
 		// The old handlers may also accept values that only the new spec names.
@@ -83,13 +86,13 @@ func compareServers(t *testing.T, old, new specServer) (affected int) {
 				continue
 			}
 			affected++
-			if !namesAny(changes, op.ID, places) {
+			if !namesAny(diff, op.ID, places) {
 				t.Errorf("%s to %s, %s: gen diff names none of %q; the response is %s", old.name, new.name, op.ID, places, after.Response.Body)
 				break
 			}
 		}
 	}
-	t.Logf("%s to %s: %d requests accepted, %d affected, %d changes listed", old.name, new.name, accepted, affected, len(changes))
+	t.Logf("%s to %s: %d requests accepted, %d affected, %d changes listed", old.name, new.name, accepted, affected, len(diff.Requests))
 	if accepted < len(old.Plan.Operations) {
 		t.Error("the old handlers accept too few requests")
 	}
@@ -148,10 +151,13 @@ func placesOfDifference(op plan.Operation, before, after reception) []string {
 	return strings.Split(strings.TrimPrefix(match[1], "/"), "/") // the field, or a field that contains it
 }
 
-func namesAny(changes []requestdiff.Change, operation string, places []string) bool {
-	return slices.ContainsFunc(changes, func(c requestdiff.Change) bool {
+func namesAny(diff report.Diff, operation string, places []string) bool {
+	for _, c := range diff.Requests {
 		listed := strings.ToLower(strings.TrimRight(c.Place, "[].*"))
 		isListed := func(place string) bool { return place != "" && strings.HasSuffix(listed, strings.ToLower(place)) }
-		return slices.Contains(c.Operations, operation) && slices.ContainsFunc(places, isListed)
-	})
+		if slices.Contains(c.Operations, operation) && slices.ContainsFunc(places, isListed) {
+			return true
+		}
+	}
+	return false
 }
