@@ -10,8 +10,8 @@ import (
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/internal/extension"
 	"github.com/onceberg/onceberg/generator/internal/tags"
+	"github.com/onceberg/onceberg/generator/internal/unionvariant"
 	"github.com/onceberg/onceberg/generator/plan"
-	"github.com/onceberg/onceberg/internal/codegen/unionvariant"
 )
 
 // unions provides the data for the union template.

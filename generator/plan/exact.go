@@ -8,7 +8,7 @@ import (
 
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/internal/origin"
-	"github.com/onceberg/onceberg/internal/codegen/unionvariant"
+	"github.com/onceberg/onceberg/generator/internal/unionvariant"
 )
 
 // Overlap describes the union variants that can only be told apart by validating the whole value.

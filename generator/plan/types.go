@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/generator/document"
-	"github.com/onceberg/onceberg/internal/codegen/unionvariant"
+	"github.com/onceberg/onceberg/generator/internal/unionvariant"
 )
 
 // jsonTypes are the types of JSON Schema.

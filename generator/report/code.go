@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/generator"
+	"github.com/onceberg/onceberg/generator/internal/requestdiff"
 	"github.com/onceberg/onceberg/generator/plan"
-	"github.com/onceberg/onceberg/internal/codegen/requestdiff"
 )
 
 // KeyChange describes an operation whose idempotency key declaration changed, or a new mutation.

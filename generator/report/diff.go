@@ -10,8 +10,8 @@ import (
 
 	"github.com/onceberg/onceberg/generator"
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/requestdiff"
 	"github.com/onceberg/onceberg/generator/plan"
-	"github.com/onceberg/onceberg/internal/codegen/requestdiff"
 )
 
 // Diff lists the differences between two specs.

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/onceberg/onceberg/generator/internal/unionvariant"
 	"github.com/onceberg/onceberg/generator/plan"
-	"github.com/onceberg/onceberg/internal/codegen/unionvariant"
 )
 
 const (

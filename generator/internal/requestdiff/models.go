@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/unionvariant"
 	"github.com/onceberg/onceberg/generator/plan"
-	"github.com/onceberg/onceberg/internal/codegen/unionvariant"
 )
 
 // This file compares what is decided by the Go types rather than the shapes: the range of an

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/onceberg/onceberg/generator"
+	"github.com/onceberg/onceberg/generator/internal/requestdiff"
 	"github.com/onceberg/onceberg/generator/report"
-	"github.com/onceberg/onceberg/internal/codegen/requestdiff"
 )
 
 const pets = `
