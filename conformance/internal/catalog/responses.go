@@ -14,6 +14,7 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/runner"
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/internal/wire/speccheck"
+	"github.com/onceberg/onceberg/spec"
 )
 
 // SchemaCase is the ID of the cases that validate all of an operation's responses against the
@@ -28,7 +29,9 @@ func JudgesWholeRun(caseID string) bool {
 
 const maxViolations = 8 // in a finding
 
-var loadSpec = sync.OnceValues(func() (*speccheck.Spec, error) { return speccheck.New(speccheck.AllowNullSnapshotID) })
+var loadSpec = sync.OnceValues(func() (*speccheck.Spec, error) {
+	return speccheck.New(spec.Document(), speccheck.AllowNullSnapshotID)
+})
 
 // responseLog collects schema and invariant violations during a run.
 type responseLog struct {

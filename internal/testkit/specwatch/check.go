@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/onceberg/onceberg/internal/wire/speccheck"
+	"github.com/onceberg/onceberg/spec"
 )
 
 // maxBodySize is the size above which bodies aren't validated.
@@ -40,9 +41,9 @@ type specification struct{ *speccheck.Spec }
 var correctedSpec = sync.OnceValues(func() (*specification, error) { return newSpecification(corrections) })
 
 func newSpecification(corrections []correction) (*specification, error) {
-	compiled, err := speccheck.New(requireErrorWrapper, func(spec object) {
+	compiled, err := speccheck.New(spec.Document(), requireErrorWrapper, func(document object) {
 		for _, c := range corrections {
-			c.apply(spec)
+			c.apply(document)
 		}
 	})
 	return &specification{compiled}, err

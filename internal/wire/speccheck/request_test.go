@@ -6,11 +6,12 @@ import (
 	"testing"
 
 	"github.com/onceberg/onceberg/internal/wire/speccheck"
+	"github.com/onceberg/onceberg/spec"
 )
 
 func TestCheckRequest(t *testing.T) {
 	t.Parallel()
-	declared, err := speccheck.New()
+	declared, err := speccheck.New(spec.Document())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,11 +7,12 @@ import (
 	"testing"
 
 	"github.com/onceberg/onceberg/internal/wire/speccheck"
+	"github.com/onceberg/onceberg/spec"
 )
 
 func TestCheckResponse(t *testing.T) {
 	t.Parallel()
-	declared, err := speccheck.New(speccheck.AllowNullSnapshotID)
+	declared, err := speccheck.New(spec.Document(), speccheck.AllowNullSnapshotID)
 	if err != nil {
 		t.Fatal(err)
 	}

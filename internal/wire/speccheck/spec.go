@@ -14,7 +14,6 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/onceberg/onceberg/internal/wire/jsonread"
-	"github.com/onceberg/onceberg/spec"
 )
 
 const (
@@ -43,10 +42,10 @@ type operation struct {
 	responses      map[string]string // by status, such as 200 or 5XX
 }
 
-// New compiles the document embedded in package spec, after applying the corrections to it.
-func New(corrections ...func(spec Object)) (*Spec, error) {
+// New compiles a YAML document, such as the one in package spec, after applying the corrections to it.
+func New(document []byte, corrections ...func(spec Object)) (*Spec, error) {
 	l := loader{compiler: jsonschema.NewCompiler(), schemas: map[string]*jsonschema.Schema{}}
-	if err := yaml.Unmarshal(spec.Document(), &l.document); err != nil {
+	if err := yaml.Unmarshal(document, &l.document); err != nil {
 		return nil, fmt.Errorf("parsing the spec: %w", err)
 	}
 	for _, correct := range corrections {
