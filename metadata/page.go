@@ -1,11 +1,13 @@
 package metadata
 
 import (
+	"net/http"
 	"slices"
 
 	"github.com/oapi-codegen/nullable"
 
 	"github.com/onceberg/onceberg/internal/metadata/paging"
+	"github.com/onceberg/onceberg/runtime"
 )
 
 // SelectPage returns one page of a namespace, table or view listing, along with its
@@ -18,7 +20,7 @@ import (
 func SelectPage(names []string, token *string, size *int64) (page []string, next nullable.Nullable[string], err error) {
 	requested, err := paging.Parse("", token, size)
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, runtime.Errorf(http.StatusBadRequest, "", "%v", err)
 	}
 	page, nextToken := requested.Select(slices.Sorted(slices.Values(names)))
 	if nextToken == "" {

@@ -5,10 +5,9 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"hash/crc32"
-	"net/http"
 	"slices"
 
-	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
 
 // Page is the requested part of a sorted list. It starts after the previous page's last name, so
@@ -24,11 +23,11 @@ type Page struct {
 
 // Parse parses the pageToken and pageSize query parameters. Without a token, the page contains the
 // whole list, because clients that support paging always send one, even if it is empty for the
-// first page. Errors are 400s.
+// first page. Errors are of kind [fault.Invalid].
 func Parse(listID string, token *string, size *int64) (Page, error) {
 	p := Page{list: listID}
 	if size != nil && *size < 1 {
-		return p, runtime.Errorf(http.StatusBadRequest, "", "Query parameter pageSize must be at least 1, not %d", *size)
+		return p, fault.New(fault.Invalid, "Query parameter pageSize must be at least 1, not %d", *size)
 	}
 	if token == nil {
 		return p, nil
@@ -41,7 +40,7 @@ func Parse(listID string, token *string, size *int64) (Page, error) {
 	}
 	text, err := base64.RawURLEncoding.Strict().DecodeString(*token)
 	if err != nil || len(text) <= 4 || binary.BigEndian.Uint32(text) != p.checksum(string(text[4:])) {
-		return p, runtime.Errorf(http.StatusBadRequest, "", "Query parameter pageToken was not issued by this server for this listing")
+		return p, fault.New(fault.Invalid, "Query parameter pageToken was not issued by this server for this listing")
 	}
 	p.After = string(text[4:])
 	return p, nil

@@ -202,7 +202,7 @@ func (c *Catalog) listNamespaces(ctx context.Context, in generated.ListNamespace
 	}
 	p, err := paging.Parse("namespaces"+unitSeparator+database.EncodeNamespace(parent), in.PageToken, in.PageSize)
 	if err != nil {
-		return nil, err
+		return nil, badRequest("%v", err)
 	}
 	children, err := c.db.Read().Children(ctx, parent, p.After, p.Limit())
 	if err == nil && len(children) == 0 && len(parent) > 0 {

@@ -35,7 +35,7 @@ func (c *Catalog) listEntries(ctx context.Context, kind database.Kind, token *st
 	}
 	p, err := paging.Parse(string(kind)+"s"+unitSeparator+database.EncodeNamespace(namespace), token, size)
 	if err != nil {
-		return nil, err
+		return nil, badRequest("%v", err)
 	}
 	names, err := c.db.Read().EntryNames(ctx, n, kind, p.After, p.Limit())
 	if err != nil {
