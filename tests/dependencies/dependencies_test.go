@@ -106,6 +106,42 @@ func TestDependencies(t *testing.T) {
 	}
 }
 
+// TestInternalImportsNoPublicPackage checks that the packages in the root internal directory stay
+// below the public ones. The test helpers in internal/testkit may import anything.
+func TestInternalImportsNoPublicPackage(t *testing.T) {
+	t.Parallel()
+	exceptions := []string{
+		// This is cmd/proxy's handler. Tests in both modules run it in process, and couldn't import
+		// it from cmd/proxy/internal.
+		"internal/proxy=client", "internal/proxy=generated", "internal/proxy=runtime",
+		// Its errors reach the guard directly, from a request body's Read, so they must already be
+		// of type runtime.Error.
+		"internal/metadata/work=runtime",
+		// It recognizes a runtime.Error from the application's storage functions, and converts
+		// faults to responses for both package metadata and the server.
+		"internal/metadata/storage=runtime",
+	}
+	const pairs = `{{range .Imports}}{{$.ImportPath}}={{.}} {{end}}`
+	var found []string
+	for _, pair := range imports.GoList(t, ".", "-f", pairs, module+"/internal/...") {
+		importer, imported, _ := strings.Cut(pair, "=")
+		isPublic := imports.Includes(module, imported) && !imports.Includes(module+"/internal", imported)
+		if !isPublic || imports.Includes(module+"/internal/testkit", importer) {
+			continue
+		}
+		pair = strings.ReplaceAll(pair, module+"/", "")
+		found = append(found, pair)
+		if !slices.Contains(exceptions, pair) {
+			t.Errorf("%s must not import the public package %s", importer, imported)
+		}
+	}
+	for _, pair := range exceptions {
+		if !slices.Contains(found, pair) {
+			t.Errorf("the exception %s is no longer needed; remove it", pair)
+		}
+	}
+}
+
 // TestForbiddenNamesExist finds misspelled names in the groups above: a command must depend on each name.
 func TestForbiddenNamesExist(t *testing.T) {
 	needServerModules(t)
