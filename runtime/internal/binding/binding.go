@@ -90,14 +90,20 @@ func isConcealed(version string) bool {
 // Matches reports whether stored describes this request, whose binding is own. It doesn't compare
 // principals. It returns an error if stored has an unknown hash version.
 func (r *Request) Matches(own, stored store.Binding) (bool, error) {
-	version, form := versionOf(stored)
-	ownVersion, ownForm := versionOf(own)
-	if isConcealed(ownVersion) {
+	version, _ := versionOf(stored)
+	if ownVersion, _ := versionOf(own); isConcealed(ownVersion) {
 		if version == ownVersion || stored.Request == own.Request {
 			return stored.Request == own.Request, nil
 		}
-		return r.Matches(r.Binding(), stored) // the record may predate the secret's declaration
+		own = r.Binding() // the record may predate the secret's declaration
 	}
+	return r.matchesPlain(own, stored)
+}
+
+// matchesPlain implements Matches for the result of Binding.
+func (r *Request) matchesPlain(own, stored store.Binding) (bool, error) {
+	version, form := versionOf(stored)
+	ownVersion, ownForm := versionOf(own)
 	isSameForm := form != "" && form == ownForm
 	if stored.Request == own.Request || isSameForm {
 		return HasSamePath(stored, r.HTTP, r.OperationID), nil
