@@ -32,7 +32,8 @@ type endpoint struct {
 func newEndpoint(op *Operation) endpoint {
 	standard := iceberg.Identify(op.ID, op.Method, op.Path)
 	recognized, _, _ := iceberg.Recognize(op.Method, op.Path)
-	isIceberg := standard.IsKnown() || (op.CheckKey == nil && recognized.IsKnown() && recognized.Effect != iceberg.NoChange)
+	isKeyedInSpec := standard.IsKnown() || (recognized.IsKnown() && recognized.Effect != iceberg.NoChange)
+	isIceberg := isKeyedInSpec && op.CheckKey == nil // only other specs describe their keys
 	if op.Rule != nil {
 		// An invalid rule resolves to an opaque one, so the error can be ignored.
 		declared, _ := iceberg.Declared(*op.Rule).Resolve(op.Method, op.Path, op.Status)

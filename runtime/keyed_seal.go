@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"html"
-	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -31,7 +30,9 @@ func (k *keyedRequest) needsSeal(o *store.Outcome, a *attempt, body []byte, note
 	withheld = responses.Withheld(o, a.header, k.preset)
 	switch {
 	case k.echoesPassword(o.Header, body):
-		maps.Copy(o.Header, withheld)
+		for name, values := range withheld {
+			o.Header[name] = append(o.Header[name], values...)
+		}
 		withheld, o.Header = o.Header, http.Header{}
 		return withheld, true
 	case !a.succeeded: // an error is clear without its cookies and signatures

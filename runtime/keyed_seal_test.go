@@ -31,7 +31,8 @@ func bearer(token string) http.Header { return http.Header{"Authorization": {"Be
 func (s *testServer) wantNoSecretIn(key string) {
 	s.t.Helper()
 	record := s.record(key)
-	if text := fmt.Sprint(record.Binding.Operation, record.Outcome.Header, string(record.Outcome.Payload)); strings.Contains(text, "hidden") {
+	text := fmt.Sprint(record.Binding.Operation, record.Outcome.Header, string(record.Outcome.Payload))
+	if strings.Contains(text, "hidden") {
 		s.t.Errorf("record = %q, want no secret", text)
 	}
 }
@@ -68,8 +69,12 @@ func TestSealedResponseIsReplayedWhole(t *testing.T) {
 		{"declared header", 200, "X-Token", "hidden", "application/json", `{}`, true},
 		{"cookie", 200, "Set-Cookie", "id=hidden", "application/json", `{}`, true},
 		{"undeclared setting", 200, "", "", "application/json", `{"config":{"db":{"password":"hidden"}}}`, true},
-		{"ordinary settings", 200, "", "", "application/json", `{"config":{"max_tokens":"4","tokenizer":"bpe","session_timeout":"5m"}}`, false},
+		{"ordinary settings", 200, "", "", "application/json", `{"config":{"max_tokens":"4","tokenizer":"a","token_ttl":"5m"}}`, false},
 		{"group of secret settings", 200, "", "", "application/json", `{"config":{"credentials":{"pass":"hidden"}}}`, true},
+		{"settings as text", 200, "", "", "application/json", `{"config":"password = hidden"}`, true},
+		{"deleted cookie", 200, "Set-Cookie", "flash=; Max-Age=0", "application/json", `{}`, false},
+		{"empty token", 200, "", "", "application/json", `{"token":""}`, false},
+		{"empty list of tokens", 200, "", "", "application/json", `{"token":[]}`, false},
 		{"no secret", 200, "", "", "application/json", `{"token":null}`, false},
 		{"error in plain text", 409, "", "", "text/plain", "taken", false},
 	} {
@@ -102,6 +107,18 @@ func TestSealedResponseIsReplayedWhole(t *testing.T) {
 	}
 }
 
+func TestOtherAPIWithIcebergsNamesIsSealed(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		op := newSignUp()
+		op.ID, op.Path = "createNamespace", "/namespaces"
+		server := newServer(t, respondWith(200, tokenResponse)).serveOnly(op)
+		r := request{path: op.Path, key: newKey(), user: "ann"}
+		server.send(r).want(200, tokenResponse)
+		server.send(r).wantReplay(200, tokenResponse)
+	})
+}
+
 func TestSealKey(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -121,7 +138,8 @@ func TestSealKey(t *testing.T) {
 			}
 			other.wantRuns(0)
 		}
-		if _, err := runtime.NewGuard(records, runtime.Config{SealKey: []byte("hidden")}); err == nil || strings.Contains(err.Error(), "hidden") {
+		_, err := runtime.NewGuard(records, runtime.Config{SealKey: []byte("hidden")})
+		if err == nil || strings.Contains(err.Error(), "hidden") {
 			t.Errorf("NewGuard with a short key = %v, want an error without the key", err)
 		}
 	})
@@ -173,13 +191,15 @@ func TestWhoGetsSealedResponse(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			for _, authorize := range []func(context.Context, *runtime.Request) error{nil, func(context.Context, *runtime.Request) error { return nil }} {
+			allow := func(context.Context, *runtime.Request) error { return nil }
+			for _, authorize := range []func(context.Context, *runtime.Request) error{nil, allow} {
 				synctest.Test(t, func(t *testing.T) {
 					op := newSignUp()
 					if test.first.body == password || test.first.body == pin {
 						op.Passwords = []string{"password"}
 					}
-					server := newServer(t, respondWith(200, tokenResponse), func(cfg *runtime.Config) { cfg.Authorize = authorize }).serveOnly(op)
+					withHook := func(cfg *runtime.Config) { cfg.Authorize = authorize }
+					server := newServer(t, respondWith(200, tokenResponse), withHook).serveOnly(op)
 					key := test.key
 					if key == "" {
 						key = newKey()
@@ -298,9 +318,8 @@ func TestSecretInPathIsNotStored(t *testing.T) {
 				op.Passwords, op.RequestTokens = op.RequestTokens, nil
 			}
 			server := newServer(t, respondWith(200, `{}`))
-			server.http = runtime.Middleware(server.guard, []*runtime.Operation{op})(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				_ = server.handle(w, r)
-			}))
+			handle := func(w http.ResponseWriter, r *http.Request) { _ = server.handle(w, r) }
+			server.http = runtime.Middleware(server.guard, []*runtime.Operation{op})(http.HandlerFunc(handle))
 			r := request{path: "/a/invitations/hidden", key: newKey()}
 			server.send(r).want(200, `{}`)
 			server.wantNoSecretIn(r.key)

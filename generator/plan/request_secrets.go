@@ -19,7 +19,8 @@ func (b *builder) setRequestSecrets(op *Operation) {
 	var visit func(name string, schema *document.Node)
 	visit = func(name string, schema *document.Node) {
 		target := b.read.Resolve(schema)
-		isPassword := passwordName.MatchString(lettersOf(name)) && !slices.Equal(b.possibleTypes(schema, 0), []string{"boolean"})
+		mayBeNumber := !strings.HasSuffix(lettersOf(name), "s") // unlike a count of passwords
+		isPassword := passwordName.MatchString(lettersOf(name)) && !b.index.isPlain(schema, mayBeNumber, maxDepth)
 		if isPassword || schema.Get("format").Str() == "password" || target.Get("format").Str() == "password" {
 			passwords[name] = true
 		} else if b.index.isSecretProperty(nil, name, schema) {

@@ -124,6 +124,8 @@ func (b *builder) setRule(op *Operation, rule Rule) {
 	op.SecretHeaders = b.secretHeaders(op)
 	if rule.Source != sourceIceberg {
 		op.StoredFields = b.opts.StoredFields
+	}
+	if op.MayBeSealed = rule.Source != sourceIceberg || !b.isIceberg; op.MayBeSealed {
 		op.ErrorSecrets = b.findErrorSecrets(op)
 		b.setRequestSecrets(op)
 	}

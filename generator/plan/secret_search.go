@@ -27,7 +27,7 @@ func (p *Plan) UpdateSecrets(original, repaired *document.Document, opts Options
 	b := &builder{read: original, doc: repaired, opts: opts, index: newSecretIndex(original, opts)}
 	for i, op := range p.Operations {
 		op.Secrets = b.findSecrets(operationPointer(op))
-		if op.Idempotent && op.Rule.Source != sourceIceberg {
+		if op.MayBeSealed {
 			op.ErrorSecrets = b.findErrorSecrets(&op)
 		}
 		p.Operations[i] = op

@@ -159,7 +159,9 @@ func TestRequestSecretsAndSecretHeaders(t *testing.T) {
       parameters: [{name: pin, in: query, schema: {type: string, format: password}}]
       requestBody:
         content:
-          application/json: {schema: {properties: {credentials: {properties: {newPassword: {type: string}}}, show_password: {type: boolean}}}}
+          application/json:
+            {schema: {properties: {credentials: {properties: {newPassword: {type: string}}}, show_password: {type: boolean}}}}
+          text/json: {schema: {properties: {remembered_passwords: {type: integer}, require_password: {enum: [always]}}}}
           application/x-www-form-urlencoded: {schema: {allOf: [{properties: {passphrase: {type: string}, refresh_token: {type: string}}}]}}
       responses: {"204": {description: d, headers: {X-Auth-Token: {}, Authorization: {}, X-Count: {}, Location: {}}}}
 `, plan.Options{Also: []string{"a"}}).Operations[0]
@@ -189,7 +191,8 @@ func TestNameAloneMakesOnlyTextSecret(t *testing.T) {
 		"passcode: {type: integer}":                                  true,
 		"pin: {type: integer, format: password}":                     true,
 	} {
-		got := mustBuild(t, post(`responses: {"200": {description: d, content: {application/json: {schema: {properties: {`+property+`}}}}}}`), plan.Options{}).Operations[0].Secrets
+		source := post(`responses: {"200": {description: d, content: {application/json: {schema: {properties: {` + property + `}}}}}}`)
+		got := mustBuild(t, source, plan.Options{}).Operations[0].Secrets
 		if len(got) > 0 != isSecret {
 			t.Errorf("%s: Secrets = %v, want secret = %t", property, got, isSecret)
 		}
@@ -211,7 +214,8 @@ func TestErrorSecretsAndSecretPath(t *testing.T) {
         "401": {description: d, content: {application/json: {schema: {properties: {password: {}}}}}}
         "402": {description: d, content: {application/json: {schema: {properties: {token: {}, client_secret: {}}}}}}
 `, plan.Options{Also: []string{"a"}}).Operations[0]
-	if !slices.Equal(op.Secrets, []plan.Secret{{Pointer: "/token"}}) || !slices.Equal(op.ErrorSecrets, []plan.Secret{{Pointer: "/client_secret"}}) {
+	if !slices.Equal(op.Secrets, []plan.Secret{{Pointer: "/token"}}) ||
+		!slices.Equal(op.ErrorSecrets, []plan.Secret{{Pointer: "/client_secret"}}) {
 		t.Errorf("Secrets = %v and ErrorSecrets = %v, want /token and /client_secret", op.Secrets, op.ErrorSecrets)
 	}
 	if !slices.Equal(op.Passwords, []string{"invite"}) || !slices.Equal(op.RequestTokens, []string{"resetToken"}) {

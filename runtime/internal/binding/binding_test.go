@@ -143,7 +143,8 @@ func TestSlowHashOfMultipartForm(t *testing.T) {
 	slow := func(boundary, password string) store.Binding {
 		r := binding.Request{HTTP: httptest.NewRequest("POST", "/users", nil), OperationID: "signUp"}
 		r.HTTP.Header.Set("Content-Type", "multipart/form-data; boundary="+boundary)
-		r.Body = []byte("--" + boundary + "\r\nContent-Disposition: form-data; name=password\r\n\r\n" + password + "\r\n--" + boundary + "--")
+		const header = "\r\nContent-Disposition: form-data; name=password\r\n\r\n"
+		r.Body = []byte("--" + boundary + header + password + "\r\n--" + boundary + "--")
 		bound, err := r.Conceal(r.Binding(), "key", true)
 		if err != nil {
 			t.Fatal(err)

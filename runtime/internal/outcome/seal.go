@@ -82,6 +82,7 @@ func (s Seal) cipherFor(o *store.Outcome) (secretID []byte, aead cipher.AEAD, er
 
 // Withheld returns the cookies and declared headers of a response that New left out of o. It skips
 // the values in preset, which middleware set ahead of the guard and will set again for a replay.
+// If the response only deletes cookies, it adds those to o, because they hold no secret.
 func (p *Policy) Withheld(o *store.Outcome, header, preset http.Header) (withheld http.Header) {
 	for name, values := range header {
 		canonical := http.CanonicalHeaderKey(name)
@@ -90,17 +91,23 @@ func (p *Policy) Withheld(o *store.Outcome, header, preset http.Header) (withhel
 		if !isWanted || o.Header[name] != nil || canonical == "Content-Encoding" || canonical == "Content-Length" {
 			continue
 		}
-		for _, value := range values {
-			if slices.Contains(preset[name], value) {
-				continue
-			}
-			if withheld == nil {
-				withheld = http.Header{}
-			}
-			withheld.Add(name, value)
+		values = slices.DeleteFunc(slices.Clone(values), func(value string) bool { return slices.Contains(preset[name], value) })
+		switch {
+		case len(values) == 0:
+		case canonical == "Set-Cookie" && !slices.ContainsFunc(values, setsValue): // never split them, because order matters
+			o.Header[canonical] = append(o.Header[canonical], values...)
+		case withheld == nil:
+			withheld = http.Header{canonical: values}
+		default:
+			withheld[canonical] = append(withheld[canonical], values...)
 		}
 	}
 	return withheld
+}
+
+func setsValue(setCookie string) bool {
+	cookie, err := http.ParseSetCookie(setCookie)
+	return err != nil || cookie.Value != ""
 }
 
 // HasErrorSecret reports whether the body of an error contains a secret field.

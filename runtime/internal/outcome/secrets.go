@@ -122,7 +122,7 @@ func removeFromChild(child any, rest []string, entries bool, remove func()) (rem
 	switch {
 	case len(rest) > 0:
 		return removeSecret(child, rest, entries)
-	case child == nil:
+	case isEmpty(child):
 		return false
 	case !entries || !isObject:
 		remove()
@@ -135,4 +135,15 @@ func removeFromChild(child any, rest []string, entries bool, remove func()) (rem
 		}
 	}
 	return removed
+}
+
+// isEmpty reports whether a decoded value is one that a server sends for an unset field.
+func isEmpty(value any) bool {
+	switch value := value.(type) {
+	case []any:
+		return len(value) == 0
+	case map[string]any:
+		return len(value) == 0
+	}
+	return value == nil || value == ""
 }

@@ -116,7 +116,11 @@ func isSecretInConfig(name []byte, value jsonread.Reader) bool {
 		return false
 	}
 	isNamed := secretname.Matches(string(name)) && !plainSetting.Match(name)
-	return isNamed || (kind == '"' && secretname.InURL(string(value.Text())))
+	if isNamed || kind != '"' {
+		return isNamed
+	}
+	text := string(value.Text())
+	return secretname.InURL(text) || (isConfig(name) && secretname.Matches(text)) // a whole file of settings
 }
 
 // add records the current value as a secret.
