@@ -276,7 +276,7 @@ func TestCommentsNameTheirSchema(t *testing.T) {
 func TestSummariesFileIsChecked(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
-		"operation: {a: b}":     "field operation not found",
+		"operation: {a: b}":     "unknown key operation",
 		"operations: [a]":       "line 1: ",
 		"schemas: {a: b, a: c}": "already defined",
 	} {

@@ -1,23 +1,17 @@
 package generator
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"go/token"
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
 
-	"go.yaml.in/yaml/v4"
 	"golang.org/x/mod/module"
 
-	"github.com/onceberg/onceberg/generator/document"
-	"github.com/onceberg/onceberg/generator/internal/errorlist"
 	"github.com/onceberg/onceberg/generator/internal/setting"
 	"github.com/onceberg/onceberg/generator/plan"
-	"github.com/onceberg/onceberg/internal/config/textfile"
 )
 
 // ConfigFile is the name of the configuration file that gen reads from the working directory.
@@ -133,82 +127,6 @@ func ReadConfig(path string) (Config, error) {
 		}
 	}
 	return c, nil
-}
-
-// readYAML decodes a file with [DecodeSettings].
-func readYAML(path string, into any) error {
-	text, err := textfile.Read(path)
-	if err != nil {
-		return err
-	}
-	if err := DecodeSettings(text, into); err != nil {
-		return fmt.Errorf("%s: %w", path, err)
-	}
-	return nil
-}
-
-// maxEntries leaves room for a summary of every operation and schema in the largest specs.
-const maxEntries = 200_000
-
-var numberOrBool = regexp.MustCompile(`^(?i:\d+|true|false)$`)
-
-// DecodeSettings decodes YAML into the struct or map that into points to. The error has one line
-// per unknown key or mistyped value.
-func DecodeSettings(text string, into any) error {
-	if err := textfile.CheckEntries(text, maxEntries); err != nil {
-		return err
-	}
-	root, syntax := document.DecodeYAML([]byte(strings.ToValidUTF8(text, document.Unreadable)))
-	if syntax != nil {
-		return fmt.Errorf("line %d: %s", syntax.Line, syntax.Problem)
-	}
-	if root == nil {
-		return nil
-	}
-	if n := findUnreadable(root); n != nil {
-		return fmt.Errorf("line %d: the text is not valid UTF-8", n.Line)
-	}
-	// Templating tools tend to quote numbers and booleans. Unquoted, they still decode into strings.
-	for _, n := range root.Content {
-		if numberOrBool.MatchString(n.Value) {
-			n.Tag, n.Style = "", 0
-		}
-	}
-	err := root.Load(into, yaml.WithV3Defaults(), yaml.WithKnownFields())
-	if list, ok := errors.AsType[*yaml.LoadErrors](err); ok {
-		var problems []error
-		for _, e := range list.Errors {
-			problems = append(problems, fmt.Errorf("line %d: %s%s", e.Mark.Line, enclosingKey(root, e.Mark), e.Message))
-		}
-		return errorlist.Join(problems...)
-	}
-	return err
-}
-
-// enclosingKey returns "key: " for the top-level key whose value contains a position, or "".
-func enclosingKey(root *yaml.Node, at yaml.Mark) (prefix string) {
-	for i, n := range root.Content {
-		if root.Kind != yaml.MappingNode || cmp.Or(n.Line-at.Line, n.Column-at.Column) > 0 {
-			break
-		}
-		if prefix = ""; i%2 == 1 {
-			prefix = root.Content[i-1].Value + ": "
-		}
-	}
-	return prefix
-}
-
-// findUnreadable returns the first key or value under n that had invalid UTF-8, or nil.
-func findUnreadable(n *yaml.Node) *yaml.Node {
-	for _, child := range n.Content {
-		if found := findUnreadable(child); found != nil {
-			return found
-		}
-	}
-	if strings.Contains(n.Value, document.Unreadable) {
-		return n
-	}
-	return nil
 }
 
 var headerName = regexp.MustCompile("^[A-Za-z0-9!#$%&'*+.^_`|~-]+$")

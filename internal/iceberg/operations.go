@@ -145,7 +145,7 @@ func withoutNames(template string) string {
 }
 
 // StandardID returns the ID of an Iceberg operation that makes the same kind of change, or "". It
-// exists for commitcheck's public functions, which take an ID rather than a Rule.
+// exists for commitcheck's functions, which take an ID rather than a Rule.
 func (r Rule) StandardID() string {
 	for _, op := range operations {
 		if op.Effect == r.Effect && op.Kind == r.Kind && op.Name == r.Name {

@@ -12,6 +12,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/onceberg/onceberg/cmd/server/internal/catalog"
+	"github.com/onceberg/onceberg/internal/config/textfile"
 )
 
 // wildcard matches every principal or action, and any text in a namespace or name.
@@ -96,6 +97,9 @@ func describeYAMLError(err error) string {
 	return fmt.Sprintf("line %d: %s", e.Mark.Line, text)
 }
 
+// maxRuleEntries allows about 100,000 rules, and keeps a data file from exhausting memory.
+const maxRuleEntries = 500_000
+
 // ParseRules parses a YAML file with a list of rules:
 //
 //	rules:
@@ -110,6 +114,9 @@ func describeYAMLError(err error) string {
 // Unknown keys and missing required keys are errors; otherwise a typo in "name" would allow all
 // names.
 func ParseRules(content []byte) (*Rules, error) {
+	if err := textfile.CheckEntries(string(content), maxRuleEntries); err != nil {
+		return nil, err
+	}
 	var file struct{ Rules []ruleYAML }
 	decoder := yaml.NewDecoder(bytes.NewReader(content))
 	decoder.KnownFields(true)

@@ -13,7 +13,12 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v4"
+
+	"github.com/onceberg/onceberg/internal/config/textfile"
 )
+
+// maxEntries is far more than there are settings, and keeps a data file from exhausting memory.
+const maxEntries = 10_000
 
 // readFile returns the settings in a YAML file.
 func readFile(path string) (sourceTexts, error) {
@@ -23,6 +28,9 @@ func readFile(path string) (sourceTexts, error) {
 	content, err := os.ReadFile(path)
 	if err != nil {
 		return nil, fmt.Errorf("configuration file: %w", err)
+	}
+	if err := textfile.CheckEntries(string(content), maxEntries); err != nil {
+		return nil, fmt.Errorf("configuration file %s: %w", path, err)
 	}
 	var document yaml.Node
 	decoder := yaml.NewDecoder(bytes.NewReader(content))

@@ -181,6 +181,7 @@ func TestInvalidSettings(t *testing.T) {
 		"no YAML":                      {file: "a: [", want: []string{"line"}},
 		"wrong indentation":            {file: "log:\n  level: info\n\n format: json", want: []string{"server.yaml: line 4: "}},
 		"unclosed quote":               {file: "a: 1\nb: 'x\nc: 2\n", want: []string{"server.yaml", "starts on line 2"}},
+		"a data file":                  {file: strings.Repeat("- a\n", 10_001), want: []string{"limit of 10000"}},
 		"two documents":                {file: "listen: 127.0.0.1:1\n---\nlisten: 127.0.0.1:2", want: []string{"more than one document"}},
 		"unknown variable":             {environ: []string{"ONCEBERG_IDEMPOTENCY_LIFETIME=PT1M"}, want: []string{"ONCEBERG_IDEMPOTENCY_LIFETIME"}},
 		"variable in lower case":       {environ: []string{"ONCEBERG_listen=127.0.0.1:1"}, want: []string{"ONCEBERG_listen"}},
