@@ -66,6 +66,7 @@ func TestSealedResponseIsReplayedWhole(t *testing.T) {
 		{"form", 200, "", "", "application/x-www-form-urlencoded", "token=hidden", true},
 		{"signed URL", 200, "", "", "application/json", `{"url":"https://w/a?sig=hidden"}`, true},
 		{"signed Location", 201, "Location", "https://w/a?sig=hidden", "application/json", `{}`, true},
+		{"redirect with a cookie", 303, "Set-Cookie", "id=hidden", "text/html", "moved", true},
 		{"declared header", 200, "X-Token", "hidden", "application/json", `{}`, true},
 		{"cookie", 200, "Set-Cookie", "id=hidden", "application/json", `{}`, true},
 		{"undeclared setting", 200, "", "", "application/json", `{"config":{"db":{"password":"hidden"}}}`, true},

@@ -269,6 +269,44 @@ func TestBriefDiff(t *testing.T) {
 	}
 }
 
+func TestDiffNamesUnstoredFields(t *testing.T) {
+	t.Parallel()
+	const withoutKey = `openapi: 3.0.3
+info: {title: Catalog, version: "1"}
+paths:
+  /v1/{prefix}/namespaces:
+    post:
+      operationId: createNamespace
+      parameters: [{name: prefix, in: path, required: true, schema: {type: string}}]
+      responses:
+        "200":
+          description: ok
+          content: {application/json: {schema: {properties: {token: {}, config: {additionalProperties: {type: string}}}}}}
+`
+	old := filepath.Join(t.TempDir(), "old.yaml")
+	if err := os.WriteFile(old, []byte(withoutKey), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	withKey := strings.Replace(withoutKey, "parameters: [", "parameters: [{name: Idempotency-Key, in: header, schema: {}}, ", 1)
+	checkFragments(t, gen(withKey, "diff", old, "-").stdout, "createNamespace doesn't store: /token\n", "!is sealed")
+}
+
+func TestReportNamesSlowHash(t *testing.T) {
+	t.Parallel()
+	for property, want := range map[string]string{"password": "hash           slow", "name": "!hash  "} {
+		spec := `openapi: 3.0.3
+info: {title: Shop, version: "1"}
+paths:
+  /users:
+    post:
+      operationId: signUp
+      requestBody: {content: {application/json: {schema: {properties: {` + property + `: {type: string}}}}}}
+      responses: {"204": {description: ok}}
+`
+		checkFragments(t, reportOn(spec, "--also=signUp").stdout, "signUp: POST /users", want)
+	}
+}
+
 func TestDiffNamesSealedOperations(t *testing.T) {
 	t.Parallel()
 	const (

@@ -34,6 +34,25 @@ func TestStubsFirstAndLaterRuns(t *testing.T) {
 	}
 }
 
+func TestHeavyStubsReadSealKey(t *testing.T) {
+	t.Parallel()
+	module := newStubsModule(t)
+	p := newStubsProject(t, module, "--spec", payments)
+	p.stubs("server", "createPayment")
+	p.write(map[string]string{"server/key_test.go": `package server
+
+import "testing"
+
+func TestSealKey(t *testing.T) {
+	t.Setenv("SEAL_KEY", "from the environment")
+	if got := new(Server).GuardConfig().SealKey; string(got) != "from the environment" {
+		t.Errorf("SealKey = %q", got)
+	}
+}
+`})
+	checkFragments(t, runGo(t, p.path("server"), "test", "-v", "-run", "TestSealKey"), "--- PASS: TestSealKey")
+}
+
 func TestStubsNameMissingLoads(t *testing.T) {
 	t.Parallel()
 	p := newStubsProject(t, newStubsModule(t), "--spec", icebergSpec,

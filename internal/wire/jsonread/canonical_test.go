@@ -196,7 +196,7 @@ func FuzzAppendCanonical(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
 		form, ok := jsonread.AppendCanonical(nil, text)
-		if ok != (jsonread.Validate(text) == nil) || ok && !json.Valid(text) {
+		if ok != (jsonread.Validate(text) == nil) || (ok && !json.Valid(text)) {
 			t.Fatalf("AppendCanonical(%q) reported %t, want it to agree with Validate and accept only valid JSON", text, ok)
 		}
 		if !ok {
