@@ -178,7 +178,7 @@ lint: ## check formatting and run the linters
 BENCH := go test -run '^$$' -timeout 1h -bench
 
 .PHONY: bench
-bench: deps ## run the benchmarks in docs/server/performance.md (slow; needs Linux, Maven and Java 17)
+bench: deps ## run the benchmarks in docs/testing.md (slow; needs Linux, Maven and Java 17)
 	@scripts/deps interop && scripts/deps minio
 	$(BENCH) 'Streaming|SlowLink' -benchtime 9x ./cmd/server/tests/bench
 	$(BENCH) 'Commits|HotTable' -benchtime 5x ./cmd/server/tests/bench

@@ -1,4 +1,4 @@
-# Alert rules. docs/server/monitoring.md explains how to respond to each.
+# Alert rules. docs/server/README.md#alerts explains how to respond to each.
 groups:
   - name: onceberg
     rules:

@@ -12,7 +12,7 @@ import (
 // manualBlocks returns the code blocks in a section of a page in docs/generator.
 func manualBlocks(t *testing.T, page, heading string) (blocks []string) {
 	t.Helper()
-	section := manual.Between(t, manual.Read(t, "../../docs/generator", page), heading, "\n## ")
+	section := manual.Section(t, manual.Read(t, "../../docs/generator", page), heading)
 	for _, match := range manual.CodeBlock.FindAllStringSubmatch(section, -1) {
 		blocks = append(blocks, match[2])
 	}
@@ -37,7 +37,7 @@ components:
 		t.Errorf("without the overlay, each parameter must keep its plus:\n%s", code)
 	}
 	want, _ := generateFrom(t, map[string]string{"api.yaml": strings.ReplaceAll(spec, "allowReserved: true, ", "")})
-	overlay := manualBlocks(t, "overlays.md", "## Turn off allowReserved")[0]
+	overlay := manualBlocks(t, "README.md", "Turn off allowReserved")[0]
 	if code, _ := generateFrom(t, map[string]string{"api.yaml": spec, "overlay.yaml": overlay}); code != want {
 		t.Errorf("the overlay gives\n%s\nwant\n%s", code, want)
 	}
@@ -55,7 +55,7 @@ components:
 	specWith := func(schemas string) map[string]string {
 		return map[string]string{"api.yaml": head + "  " + strings.ReplaceAll(schemas, "\n", "\n  ")}
 	}
-	blocks := manualBlocks(t, "specs.md", "### Trees with nullable children")
+	blocks := manualBlocks(t, "specs.md", "Trees with nullable children")
 	_, r := generateFrom(t, specWith(blocks[0]))
 	expectWarning(t, r, "with no $ref to Entries,", "list Entries under --raw")
 

@@ -216,7 +216,7 @@ func TestHeavyUnadvertisedKeysWarning(t *testing.T) {
 	t.Parallel()
 	older := strings.Replace(string(spec.Document()), " idempotency-key-lifetime:", " unrelated:", 1)
 	r := reportOn(older, "--also=createView")
-	expectWarning(t, r, "lacks idempotency-key-lifetime, so", "overlays.md#advertise-keys-with-an-older-spec under --overlays")
+	expectWarning(t, r, "lacks idempotency-key-lifetime, so", "README.md#advertise-keys-with-an-older-spec under --overlays")
 	expectWarning(t, r, "HideLifetime", "")
 	oldest := strings.Replace(older, " endpoints:", " others:", 1)
 	expectWarning(t, reportOn(oldest, "--also=createView"), "lacks idempotency-key-lifetime and endpoints", "")

@@ -28,7 +28,7 @@ var tableSizes = []struct{ columns, snapshots int }{{10, 10}, {1000, 10}, {10, 5
 // BenchmarkKeys measures commits, new tables and loadTable, for tables of different sizes. It compares requests with
 // and without a key. Each round measures both, so that other load on the machine affects both.
 //
-// docs/server/performance.md has the results of "make bench".
+// docs/testing.md has the results of "make bench".
 func BenchmarkKeys(b *testing.B) {
 	defer debug.SetGCPercent(debug.SetGCPercent(800)) // as in a server with its own process
 	for _, name := range []string{"sqlite", "postgres", "postgres-separate-records"} {

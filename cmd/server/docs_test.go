@@ -81,7 +81,7 @@ func TestAlertCountersStartAtZero(t *testing.T) {
 // dashboard and the alerts use no others.
 func TestDocumentedOutcomes(t *testing.T) {
 	t.Parallel()
-	documentation := readRepositoryFile(t, "docs/server/monitoring.md")
+	documentation := readRepositoryFile(t, "docs/server/README.md")
 	known := []string{"success", "client_error", "server_error", "cut", "failed"}
 	for _, event := range []runtime.Event{
 		runtime.EventExecuted, runtime.EventReplayed, runtime.EventReleased, runtime.EventUnknown, runtime.EventInProgress,
@@ -119,7 +119,7 @@ func TestDocumentedAlerts(t *testing.T) {
 	if err := yaml.Unmarshal([]byte(readRepositoryFile(t, "deploy/prometheus-rules.yaml")), &rules); err != nil {
 		t.Fatal(err)
 	}
-	documentation, count := readRepositoryFile(t, "docs/server/monitoring.md"), 0
+	documentation, count := readRepositoryFile(t, "docs/server/README.md"), 0
 	for _, group := range rules.Groups {
 		for _, rule := range group.Rules {
 			count++

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestRollOut checks the node configurations that coexist during docs/tasks/roll-out.md.
+// TestRollOut checks the node configurations that coexist during docs/tasks/deploy.md.
 func TestRollOut(t *testing.T) {
 	t.Parallel()
 	shared := "--data-folder=" + t.TempDir()

@@ -49,7 +49,7 @@ func (b *builder) warnAboutUnadvertisedKeys(p *Plan) {
 		missing = append(missing, "the operationId getConfig")
 	}
 
-	const section = manualURL + "overlays.md#advertise-keys-with-an-older-spec"
+	const section = "https://github.com/onceberg/onceberg/blob/main/docs/generator/README.md#advertise-keys-with-an-older-spec"
 	problem := "lacks " + strings.Join(slices.Concat(missing, unusable), " and ")
 	overlays := b.opts.Source.Where("overlays")
 	switch {

@@ -144,8 +144,8 @@ func Build(original, repaired *document.Document, opts Options) (*Plan, error) {
 	return p, nil
 }
 
-// manualURL is the directory of the pages that warnings link to.
-const manualURL = "https://github.com/onceberg/onceberg/blob/main/docs/generator/"
+// rulesURL is the section of the manual that explains how to declare a rule.
+const rulesURL = "https://github.com/onceberg/onceberg/blob/main/docs/generator/README.md#operation-rules"
 
 // warn adds a warning of the form "problem; fix" about a node of the original spec.
 func (b *builder) warn(at document.Pointer, format string, args ...any) {

@@ -103,9 +103,9 @@ func (b *builder) setRules(p *Plan) error {
 		}
 		b.setRule(&p.Operations[i], rule)
 		if rule.Effect == "" && op.Idempotent && b.isIceberg {
-			b.warn(operationPointer(op), "%s has no rule, because %s; define its rule (see %srules.md) or, "+
+			b.warn(operationPointer(op), "%s has no rule, because %s; define its rule (see %s) or, "+
 				`if the server is transactional, add "%[1]s: {effect: unknown}" under %[4]s`,
-				op.ID, reason, manualURL, source.Where("rules"))
+				op.ID, reason, rulesURL, source.Where("rules"))
 		}
 	}
 	return errorlist.Join(problems...)

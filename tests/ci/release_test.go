@@ -30,10 +30,10 @@ func TestShippedGoIsScanned(t *testing.T) {
 	shipped := regexp.MustCompile(`go-version: (\S+)\.x`).FindStringSubmatch(read(t, root, ".github/workflows/release.yml"))[1]
 	oldest := regexp.MustCompile(`\ngo (\d+\.\d+)`).FindStringSubmatch(read(t, root, "go.mod"))[1]
 	for file, want := range map[string]string{
-		".github/workflows/test.yml":    "'install' && '" + shipped + ".x' || '" + oldest + ".x'",
-		"deploy/Dockerfile":             "FROM golang:" + shipped + "-",
-		"docs/tasks/build-elsewhere.md": "FROM golang:" + shipped + " ",
-		"deploy/conform/Dockerfile":     "FROM golang:" + shipped + "-",
+		".github/workflows/test.yml": "'install' && '" + shipped + ".x' || '" + oldest + ".x'",
+		"deploy/Dockerfile":          "FROM golang:" + shipped + "-",
+		"docs/tasks/deploy.md":       "FROM golang:" + shipped + " ",
+		"deploy/conform/Dockerfile":  "FROM golang:" + shipped + "-",
 	} {
 		if !strings.Contains(read(t, root, file), want) {
 			t.Errorf("%s lacks %q", file, want)

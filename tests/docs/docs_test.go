@@ -16,6 +16,13 @@ import (
 // historyPages are the only pages that may mention earlier releases.
 var historyPages = []string{"CHANGELOG.md", "docs/upgrade.md"}
 
+// followedSections lists the sections whose steps package starter or TestStarterManual runs, on
+// pages that are otherwise reference material.
+var followedSections = map[string][]string{
+	"docs/library/existing-server.md": {"Add the guard", "Keep using oapi-codegen"},
+	"docs/library/handlers.md":        {"Start from stubs"},
+}
+
 // TestDocumentedCode checks that every Go snippet in the manual is an excerpt of compiled code.
 // Package compat covers the upgrade guide.
 func TestDocumentedCode(t *testing.T) {
@@ -23,10 +30,8 @@ func TestDocumentedCode(t *testing.T) {
 	// Package starter compiles the README's code, so other pages may repeat it.
 	source, count := strings.ReplaceAll(goSource(t)+repositoryFiles(t)["README.md"], "\t", ""), 0
 	for page, text := range currentPages(t) {
-		if page == "docs/library/existing-server.md" {
-			// TestHeavyDocumentedExistingServer in package starter runs this block.
-			snippet := manual.CodeBlock.FindString(manual.Between(t, text, "\n## Add the guard\n", "\n## "))
-			text = strings.Replace(text, snippet, "", 1)
+		for _, heading := range followedSections[page] {
+			text = strings.Replace(text, manual.Section(t, text, heading), "", 1)
 		}
 		if page == "docs/generator/other-apis.md" {
 			// TestOtherAPIsPage in package starter runs the opening.
@@ -50,7 +55,7 @@ func TestDocumentedCode(t *testing.T) {
 
 // isFollowedByTest reports whether package starter or TestStarterManual runs a page's steps.
 func isFollowedByTest(page string) bool {
-	return slices.Contains([]string{"README.md", "docs/tutorial.md", "docs/generator/stubs.md"}, page) || path.Dir(page) == "docs/tasks"
+	return slices.Contains([]string{"README.md", "docs/tutorial.md"}, page) || path.Dir(page) == "docs/tasks"
 }
 
 // TestDocumentedCommands checks that the make targets, tests and directories that the manual's

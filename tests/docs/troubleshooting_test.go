@@ -16,7 +16,7 @@ import (
 
 const troubleshootingPage = "docs/troubleshooting.md"
 
-// TestDocumentedSharedStoreCheck runs the check from docs/tasks/roll-out.md against two nodes that
+// TestDocumentedSharedStoreCheck runs the check from docs/tasks/deploy.md against two nodes that
 // share a database and one that doesn't.
 func TestDocumentedSharedStoreCheck(t *testing.T) {
 	t.Parallel()

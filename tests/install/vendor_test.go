@@ -33,7 +33,7 @@ func TestProjectWorksWithoutOriginalClone(t *testing.T) {
 	run(t, root, "git clone -q first/lake second/app; mv first hidden")
 	run(t, colleague, `go generate ./...; go tool gen check; go test -vet=off ./...; test -z "$(git status --porcelain)"`)
 	run(t, colleague, `pages=$(grep -oE 'docs/[a-z/-]+\.md' README.md); cd third_party/onceberg; ls $pages`)
-	page, err := os.ReadFile("../../docs/tasks/build-elsewhere.md")
+	page, err := os.ReadFile("../../docs/tasks/deploy.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,8 +6,7 @@ import (
 )
 
 // limit describes a kind of cell that no response can save without harming other cells. Any limit
-// that users can run into must also be documented in docs/library/guarantees.md or
-// docs/library/setup-limits.md.
+// that users can run into must also be documented in docs/library/guarantees.md.
 type limit struct {
 	reason string
 	harm   harm // the harms that the limit excuses

@@ -32,7 +32,7 @@ var (
 	generateServer = section{"README.md", "Generate a server"}
 	updateSpec     = section{"README.md", "Update the spec"}
 	testCatalog    = section{"README.md", "Test a catalog"}
-	newOperation   = section{"docs/tasks/update-the-spec.md", "Try a new operation"}
+	newOperation   = section{"docs/tasks/extend.md", "Try a new operation"}
 	genSettings    = section{"docs/generator/README.md", "Configuration"}
 	addGuard       = section{"docs/library/existing-server.md", "Add the guard"}
 )
@@ -325,14 +325,12 @@ func deployExisting(d *deployment, binary string) {
 	d.records = filepath.Join(data, "keys.db")
 }
 
-// section identifies the text under a second-level heading of a page.
+// section identifies the text under a heading of a page.
 type section struct{ page, heading string }
 
 func (s section) text(t *testing.T) string {
 	t.Helper()
-	_, text, _ := strings.Cut(manual.Read(t, root, s.page), "\n## "+s.heading+"\n")
-	text, _, _ = strings.Cut(text, "\n## ")
-	return text
+	return manual.Section(t, manual.Read(t, root, s.page), s.heading)
 }
 
 // blocks returns the section's code blocks, and fails unless there are exactly count of them.

@@ -24,7 +24,7 @@ func TestStubsPage(t *testing.T) {
 		// The vet subset of go test would analyze every dependency again.
 		"go test ", "go test -vet=off ",
 	)
-	r.Follow(manual.Read(t, root, "docs/generator/stubs.md"))
+	r.Follow(manual.Section(t, manual.Read(t, root, "docs/library/handlers.md"), "Start from stubs"))
 	stubNewOperation(r)
 	r.Run("go tool gen stubs --dir server --all; go tool gen check; go vet ./...; gofmt -d .")
 }

@@ -19,7 +19,7 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// This file runs the commands in the files that a reader saves from docs/tasks/build-elsewhere.md.
+// This file runs the commands in the files that a reader saves from docs/tasks/deploy.md.
 
 // buildElsewhere pushes the project, then runs its workflows and Dockerfile in fresh clones.
 func (r *reader) buildElsewhere() {
@@ -105,7 +105,7 @@ func (r *reader) runWorkflow(checkout, name, specURL string) (pullRequest string
 // "docker run".
 func (r *reader) checkDockerfile(origin string) {
 	t, checkout := r.t, r.checkOut(origin, "main")
-	runShell(t, checkout, "mkdir -p server") // the package that docs/generator/stubs.md creates
+	runShell(t, checkout, "mkdir -p server") // the package that docs/library/handlers.md creates
 	var root, workdir string
 	var entrypoint []string
 	stages := map[string]string{}

@@ -23,7 +23,7 @@ import (
 	"github.com/onceberg/onceberg/internal/wait"
 )
 
-// TestStarterManual follows the tutorial and then each page in docs/tasks in one project, as a reader would.
+// TestStarterManual follows the tutorial and then each task in one project, as a reader would.
 // Then it builds the project with all their changes in other places.
 func TestStarterManual(t *testing.T) {
 	r := newReader(t)
@@ -31,32 +31,28 @@ func TestStarterManual(t *testing.T) {
 	r.buildElsewhere()
 }
 
-// TestStarterManualInReverse follows the tasks from the last to the first. So each pair of pages is tested in both orders.
+// TestStarterManualInReverse follows the tasks from the last to the first. So each pair of tasks is tested in both orders.
 func TestStarterManualInReverse(t *testing.T) {
 	tasks := listTasks(t)
 	slices.Reverse(tasks)
 	newReader(t).followTasks(tutorialFrom(t, "## 1."), tasks)
 }
 
-// listTasks returns the pages that continue the tutorial, in the order of the manual's index.
-func listTasks(t *testing.T) []string {
+// task is a page or section that continues the tutorial, independently of the other tasks.
+type task struct{ title, text string }
+
+// listTasks returns the page on authentication and each section of the pages on extending and
+// deploying the starter. The page on buckets has its own tests.
+func listTasks(t *testing.T) []task {
 	t.Helper()
-	tasks, err := filepath.Glob(filepath.Join(interop.Root, "docs", "tasks", "*.md"))
-	if err != nil || len(tasks) == 0 {
-		t.Fatalf("the manual has no tasks: %v", err)
-	}
-	index := readFile(t, filepath.Join(interop.Root, "docs", "README.md"))
-	position := func(page string) int {
-		at := strings.Index(index, "](tasks/"+filepath.Base(page)+")")
-		if at < 0 {
-			t.Fatalf("the index does not list %s", page)
+	tasks := []task{{"Authenticate", manual.Read(t, interop.Root, "docs/tasks/authenticate.md")}}
+	for _, page := range []string{"docs/tasks/extend.md", "docs/tasks/deploy.md"} {
+		for _, section := range strings.Split(manual.Read(t, interop.Root, page), "\n## ") {
+			title, text, _ := strings.Cut(section, "\n")
+			tasks = append(tasks, task{title, text})
 		}
-		return at
 	}
-	slices.SortFunc(tasks, func(a, b string) int { return position(a) - position(b) })
-	return slices.DeleteFunc(tasks, func(page string) bool { // these pages have their own tests
-		return filepath.Base(page) == oapiCodegenPage || filepath.Base(page) == bucketPage
-	})
+	return tasks
 }
 
 // tutorialFrom returns the tutorial's steps, starting at heading.
@@ -66,15 +62,15 @@ func tutorialFrom(t *testing.T, heading string) string {
 }
 
 // followTasks follows the steps of the tutorial, and then some tasks.
-func (r *reader) followTasks(tutorial string, tasks []string) {
+func (r *reader) followTasks(tutorial string, tasks []task) {
 	r.prepareTutorial()
 	r.Follow(tutorial)
-	for _, page := range tasks {
-		r.t.Log(filepath.Base(page))
-		if filepath.Base(page) == specUpdatePage {
-			r.followSpecUpdate(readFile(r.t, page))
+	for _, task := range tasks {
+		r.t.Log(task.title)
+		if task.title == specUpdateTask {
+			r.followSpecUpdate(task.text)
 		} else {
-			r.Follow(readFile(r.t, page))
+			r.Follow(task.text)
 		}
 	}
 }
@@ -84,7 +80,7 @@ func (r *reader) followTasks(tutorial string, tasks []string) {
 func (r *reader) followSpecUpdate(page string) {
 	blocks := manual.CodeBlock.FindAllStringSubmatch(page, -1)
 	if len(blocks) != 5 {
-		r.t.Fatalf("%s has %d code blocks, want 5", specUpdatePage, len(blocks))
+		r.t.Fatalf("%q has %d code blocks, want 5", specUpdateTask, len(blocks))
 	}
 	operation, commands := blocks[0][2], blocks[1][2]
 	output, function := blocks[2][2], blocks[3][2]
@@ -112,7 +108,7 @@ func (r *reader) followSpecUpdate(page string) {
 // log any warning or error.
 func TestStarterManualKeepsOapiCodegen(t *testing.T) {
 	const start = "```sh\ngo run .\n```"
-	parts := strings.Split(readFile(t, filepath.Join(interop.Root, "docs", "tasks", oapiCodegenPage)), start)
+	parts := strings.Split(manual.Section(t, manual.Read(t, interop.Root, oapiCodegenPage), "Keep using oapi-codegen"), start)
 	if len(parts) != 4 {
 		t.Fatalf("%s starts the server %d times, want 3", oapiCodegenPage, len(parts)-1)
 	}
@@ -133,7 +129,7 @@ func TestStarterManualKeepsOapiCodegen(t *testing.T) {
 
 	// The earlier requests are replayed. A new key runs the handler, and the guard logs an error if
 	// that bypasses the transaction.
-	requests, _, _ := strings.Cut(twoPhase, "\n### ")
+	requests, _, _ := strings.Cut(twoPhase, "\n#### ")
 	r.Follow(requests)
 	r.Follow(strings.NewReplacer("second", "third", `"id":3`, `"id":4`).Replace(requests))
 
@@ -200,8 +196,8 @@ func sendDuringShutdown(t *testing.T, serverURL string) <-chan error {
 }
 
 const (
-	oapiCodegenPage = "keep-oapi-codegen.md"
-	specUpdatePage  = "update-the-spec.md"
+	oapiCodegenPage = "docs/library/existing-server.md"
+	specUpdateTask  = "Update the spec"
 	// pageDatabase is the PostgreSQL address in the pages. The test substitutes a free port.
 	pageDatabase = "127.0.0.1:5432"
 )

@@ -53,7 +53,7 @@ func TestOlderSpecAdvertisesKeys(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, section, _ := strings.Cut(manual.Read(t, interop.Root, "docs/generator/overlays.md"), "## Advertise keys with an older spec")
+	section := manual.Section(t, manual.Read(t, interop.Root, "docs/generator/README.md"), "Advertise keys with an older spec")
 	blocks := manual.CodeBlock.FindAllStringSubmatch(section, -1)
 	if len(blocks) < 2 {
 		t.Fatal("the manual lacks the overlay or its second action")

@@ -37,3 +37,22 @@ func Between(t *testing.T, page, from, to string) string {
 	}
 	return part
 }
+
+// Section returns the text under a heading, up to the next heading of the same or a higher level.
+// It fails the test if the page has no such heading.
+func Section(t *testing.T, page, heading string) string {
+	t.Helper()
+	for _, marker := range []string{"## ", "### ", "#### "} {
+		_, section, found := strings.Cut(page, "\n"+marker+heading+"\n")
+		if !found {
+			continue
+		}
+		// A single # is the page's title, or a comment in a code block.
+		for ; marker != "# "; marker = marker[1:] {
+			section, _, _ = strings.Cut(section, "\n"+marker)
+		}
+		return section
+	}
+	t.Fatalf("the page has no section %q", heading)
+	return ""
+}

@@ -1,4 +1,4 @@
-"""Runs the snippets in docs/server/clients.md. Each test imports its own engine, because each
+"""Runs the snippets in docs/engines.md. Each test imports its own engine, because each
 engine has a separate environment.
 """
 
@@ -9,7 +9,7 @@ import sys
 import textwrap
 from pathlib import Path
 
-PAGE = Path(__file__).parents[3] / "docs" / "server" / "clients.md"
+PAGE = Path(__file__).parents[3] / "docs" / "engines.md"
 
 
 def snippets(heading, language):

@@ -75,7 +75,7 @@ func noKeysError(source string, text []byte) error {
 	}
 	return fmt.Errorf("--spec: %s declares no Idempotency-Key; use the spec of Iceberg 1.11.0 or later, "+
 		"or run \"gen generate\" with --also and an overlay, as described in "+
-		"https://github.com/onceberg/onceberg/blob/main/docs/generator/overlays.md#advertise-keys-with-an-older-spec", source)
+		"https://github.com/onceberg/onceberg/blob/main/docs/generator/README.md#advertise-keys-with-an-older-spec", source)
 }
 
 // notIcebergError explains why init can't write the starter server for another API's spec.

@@ -53,7 +53,7 @@ func (c *Change) firstSteps() string {
 	if command := vendorCommand(c.target.dir, c.api.packages()["memory"]); command != "" {
 		text += fmt.Sprintf("Run %q to add the test's imports to your vendor directory.\n", command)
 	}
-	return text + "See https://github.com/onceberg/onceberg/blob/main/docs/generator/stubs.md.\n"
+	return text + "See https://github.com/onceberg/onceberg/blob/main/docs/library/handlers.md#start-from-stubs.\n"
 }
 
 // linesToAdd returns the API entries for the new and the requested methods that aren't wired yet.

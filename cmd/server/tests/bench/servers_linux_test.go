@@ -1,5 +1,5 @@
 // Package bench measures the speed and memory use of the catalog server process on Linux. Run it
-// with "make bench"; the results are in docs/server/performance.md.
+// with "make bench"; the results are in docs/testing.md.
 package bench
 
 import (

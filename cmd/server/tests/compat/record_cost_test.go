@@ -16,7 +16,7 @@ import (
 )
 
 // BenchmarkStoredMetadata measures what the metadata in a record costs for each commit, compared
-// with a limit that stores none. docs/server/performance.md has the results.
+// with a limit that stores none. docs/testing.md has the results.
 func BenchmarkStoredMetadata(b *testing.B) {
 	for _, kind := range []string{"sqlite", "postgres"} {
 		for _, snapshots := range []int{1, 60, 465, 2330} { // about 2 kB, 30 kB, 200 kB and 1 MB

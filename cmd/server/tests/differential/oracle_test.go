@@ -15,7 +15,7 @@
 //
 // TestPlanning's tables cover all primitive types and transforms, evolved schemas and partition
 // specs, and all three kinds of delete. Java and PyIceberg read them with random filters. Both
-// plans must return the same rows unless docs/server/planning.md lists the case. The clients' own
+// plans must return the same rows unless docs/server/metadata.md lists the case. The clients' own
 // planners miss some rows and deletes, so when a row differs, the test reads all of the table's
 // files, and that result must agree with the server's plan.
 //

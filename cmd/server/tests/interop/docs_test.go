@@ -14,11 +14,12 @@ import (
 
 	"github.com/onceberg/onceberg/conformance"
 	"github.com/onceberg/onceberg/internal/testkit/interop"
+	"github.com/onceberg/onceberg/internal/testkit/manual"
 )
 
 var quoted = regexp.MustCompile("`([^`]+)`")
 
-// TestDocumentedSettings checks that the tests use all client settings in docs/server/clients.md.
+// TestDocumentedSettings checks that the tests use all client settings in docs/engines.md.
 func TestDocumentedSettings(t *testing.T) {
 	t.Parallel()
 	section := clientsSection(t, "Settings of the client libraries")
@@ -43,7 +44,7 @@ func TestDocumentedSettings(t *testing.T) {
 	}
 }
 
-// TestDocumentedSnippets checks that the tests use the settings shown in docs/server/clients.md.
+// TestDocumentedSnippets checks that the tests use the settings shown in docs/engines.md.
 func TestDocumentedSnippets(t *testing.T) {
 	t.Parallel()
 	source := sourceOf(t, interop.ClientPath("engines")) + sourceOf(t, interop.ClientPath("s3")) + sourceOf(t, interop.ClientPath("python"))
@@ -127,7 +128,7 @@ func TestDocumentedEngines(t *testing.T) {
 }
 
 // faultTables holds the detailed results that the manual links to. If one changes, also update the
-// summary under "After a lost response" in docs/server/clients.md.
+// summary under "After a lost response" in docs/engines.md.
 const faultTables = `
 A gateway answers an applied statement with 503 and Retry-After. Each cell is the worst result across
 INSERT, UPDATE, DELETE and seven kinds of DDL. The catalog without keys is Apache's test server.
@@ -280,7 +281,7 @@ func checkRows(t *testing.T, name, text string, want []string) {
 	}
 }
 
-const clientsPage = "docs/server/clients.md"
+const clientsPage = "docs/engines.md"
 
 func clientsSection(t *testing.T, heading string) string {
 	t.Helper()
@@ -290,9 +291,7 @@ func clientsSection(t *testing.T, heading string) string {
 // sectionOf returns the text below a heading of a page.
 func sectionOf(t *testing.T, page, heading string) string {
 	t.Helper()
-	_, section, _ := strings.Cut(repositoryFile(t, page), "\n## "+heading+"\n")
-	section, _, _ = strings.Cut(section, "\n## ")
-	return section
+	return manual.Section(t, repositoryFile(t, page), heading)
 }
 
 func repositoryFile(t *testing.T, name string) string {

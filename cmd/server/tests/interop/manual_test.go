@@ -15,7 +15,7 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/interop"
 )
 
-// TestSnippets runs the snippets of docs/server/clients.md for Spark and Trino. It replaces only addresses and secrets.
+// TestSnippets runs the snippets of docs/engines.md for Spark and Trino. It replaces only addresses and secrets.
 func TestSnippets(t *testing.T) {
 	interop.SkipIfShort(t)
 	run := func(t *testing.T, subject interop.Subject, requirements, test string) {

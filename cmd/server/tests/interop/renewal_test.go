@@ -47,7 +47,7 @@ func TestLoginsOutliveTheirTokens(t *testing.T) {
 	proxy := interop.StartProxy(t, withOwnTokens)
 	ownTokenURL := withOwnTokens + "/v1/oauth/tokens"
 
-	// These are the settings of docs/server/clients.md.
+	// These are the settings of docs/engines.md.
 	ownLogins := map[interop.Client][]string{
 		interop.JavaClient:       {"credential=" + alice.credential()},
 		interop.PyIcebergClient:  {"credential=" + alice.credential()},

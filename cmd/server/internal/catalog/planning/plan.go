@@ -44,7 +44,7 @@
 // A scan with more than 10,000 files is split into plan tasks. Each covers about 5,000 files, or a
 // single manifest if that has more.
 //
-// In addition to the limits in docs/server/planning.md, the planner rejects a scan that exceeds any
+// In addition to the limits in docs/server/metadata.md, the planner rejects a scan that exceeds any
 // of these:
 //
 //   - 1 GiB of residual filters in total. They are repeated for each file.
