@@ -19,7 +19,7 @@ var historyPages = []string{"CHANGELOG.md", "docs/upgrade.md"}
 // followedSections lists the sections whose steps package starter or TestStarterManual runs, on
 // pages that are otherwise reference material.
 var followedSections = map[string][]string{
-	"docs/library/existing-server.md": {"Add the guard", "Keep using oapi-codegen"},
+	"docs/library/existing-server.md": {"Add the guard", "Echo's Protect", "The example service"},
 	"docs/library/handlers.md":        {"Start from stubs"},
 }
 

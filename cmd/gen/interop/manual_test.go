@@ -104,20 +104,36 @@ func (r *reader) followSpecUpdate(page string) {
 }
 
 // TestStarterManualKeepsOapiCodegen follows the only task that starts in its own directory. Its
-// last two servers, in two-phase and then transactional mode, are correct setups, so they must not
-// log any warning or error.
+// servers, in two-phase and then transactional mode, are correct setups, so they must not log any
+// warning or error.
 func TestStarterManualKeepsOapiCodegen(t *testing.T) {
-	const start = "```sh\ngo run .\n```"
-	parts := strings.Split(manual.Section(t, manual.Read(t, interop.Root, oapiCodegenPage), "Keep using oapi-codegen"), start)
-	if len(parts) != 4 {
-		t.Fatalf("%s starts the server %d times, want 3", oapiCodegenPage, len(parts)-1)
+	page := manual.Read(t, interop.Root, oapiCodegenPage)
+	// cutAtStart returns the steps of a section before and after it starts the server.
+	cutAtStart := func(heading string) (before, after string) {
+		parts := strings.Split(manual.Section(t, page, heading), "```sh\ngo run .\n```")
+		if len(parts) != 2 {
+			t.Fatalf("%q starts the server %d times, want 1", heading, len(parts)-1)
+		}
+		return parts[0], parts[1]
 	}
-	twoPhase, transactional := parts[2], parts[3]
+	twoPhase, requests := cutAtStart("Add the guard")
+	transactional, _ := cutAtStart("Commit your rows with the response")
 	r := newReader(t)
-	r.Follow(parts[0] + start + parts[1])
-
-	r.restartWithLog("two-phase.log")
+	r.Follow(manual.Section(t, page, "The example service"))
 	r.Follow(twoPhase)
+
+	// The page's output omits the random token, which every replay of the sign-up must repeat.
+	r.restartWithLog("two-phase.log")
+	r.Follow(requests)
+	signUp, _, _ := strings.Cut(r.Output, "\n")
+	checkToken := func() {
+		t.Helper()
+		if strings.Count(r.Output, signUp) != 2 {
+			t.Errorf("want %s twice, got:\n%s", signUp, r.Output)
+		}
+	}
+	checkToken()
+	r.Follow(transactional)
 
 	// Stopping that server must finish a request in flight before it closes the guard.
 	answered := sendDuringShutdown(t, r.URL)
@@ -125,13 +141,13 @@ func TestStarterManualKeepsOapiCodegen(t *testing.T) {
 	if err := <-answered; err != nil {
 		t.Errorf("the request in flight at shutdown: %v", err)
 	}
-	r.Follow(transactional)
 
-	// The earlier requests are replayed. A new key runs the handler, and the guard logs an error if
-	// that bypasses the transaction.
-	requests, _, _ := strings.Cut(twoPhase, "\n#### ")
+	// The earlier requests are replayed, which for the sign-up needs the same SealKey. A new key runs
+	// the handler, and the guard logs an error if that bypasses the transaction.
 	r.Follow(requests)
-	r.Follow(strings.NewReplacer("second", "third", `"id":3`, `"id":4`).Replace(requests))
+	checkToken()
+	newKeys := strings.NewReplacer("welcome", "again", `"id":1,"token"`, `"id":2,"token"`, "second", "third", `"id":3`, `"id":4`)
+	r.Follow(newKeys.Replace(requests))
 
 	for _, file := range []string{"two-phase.log", "transactional.log"} {
 		if log := manual.Read(t, r.Folder, file); strings.Contains(log, "WARN") || strings.Contains(log, "ERROR") {
@@ -148,7 +164,7 @@ func (r *reader) restartWithLog(file string) {
 	r.Exports = exports
 }
 
-// sendDuringShutdown starts a retry of the recipe's first request, and holds back its body until
+// sendDuringShutdown starts a retry of the recipe's first addPet, and holds back its body until
 // the server stops listening. The channel receives nil if the retry then gets its replay.
 func sendDuringShutdown(t *testing.T, serverURL string) <-chan error {
 	t.Helper()
