@@ -55,7 +55,10 @@ func TestDocumentedCode(t *testing.T) {
 
 // isFollowedByTest reports whether package starter or TestStarterManual runs a page's steps.
 func isFollowedByTest(page string) bool {
-	return slices.Contains([]string{"README.md", "docs/tutorial.md"}, page) || path.Dir(page) == "docs/tasks"
+	return slices.Contains([]string{
+		"README.md", "docs/tutorial.md",
+		"docs/tasks/authenticate.md", "docs/tasks/deploy.md", "docs/tasks/extend.md", "docs/tasks/use-a-bucket.md",
+	}, page)
 }
 
 // TestDocumentedCommands checks that the make targets, tests and directories that the manual's

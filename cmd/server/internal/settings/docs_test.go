@@ -19,6 +19,7 @@ func TestDocumentedSettings(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	pages = append(pages, "../../../../docs/engines.md", "../../../../docs/testing.md")
 	var text []byte
 	for _, page := range pages {
 		content, err := os.ReadFile(page)
