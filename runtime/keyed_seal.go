@@ -123,7 +123,7 @@ func (k *keyedRequest) replaySealed(o *store.Outcome) error {
 	if len(o.Payload) == 0 {
 		return k.notReplayableError("it contains secrets, and nothing in the request proves who sent it", errors.New(
 			"the request needs a principal and its token, a password, or a token and a random UUID as its key; "+
-				"declare the token's header or cookie as a security scheme"))
+				"declare the token's header or cookie as a security scheme, and have any gateway forward it"))
 	}
 	note := outcome.NoteOf(o)
 	withheld, body, err := k.sealFor(note).Open(o)

@@ -6,7 +6,6 @@ import (
 	"mime"
 	"mime/multipart"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -14,15 +13,16 @@ import (
 )
 
 // A key proves nothing about who sends it: it is in the records and logs, and two clients may choose
-// the same one. Nor does a principal, which many callers may share. A sealed response therefore
-// opens only for a retry that repeats a secret of the first request.
+// the same one. Nor does a principal or a header that names it, which callers with different rights
+// may share. A sealed response therefore opens only for a retry that repeats a secret of the first
+// request.
 
 // hasProofOfOwner reports whether the first request has something that only its sender can repeat.
 // The seal covers its tokens, and the binding covers its query and body.
 func (k *keyedRequest) hasProofOfOwner(principal string) bool {
 	user := principal[strings.LastIndexAny(principal, "/:|")+1:] // without a prefix, as in "acme/ann"
 	isSignedIn := user != "" && !slices.Contains(sharedPrincipals, strings.ToLower(user))
-	if isSignedIn && (len(k.caller.Tokens()) > 0 || k.isNamedByGateway(principal, user)) {
+	if isSignedIn && len(k.caller.Tokens()) > 0 {
 		return true
 	}
 	// Nothing has verified this token, which the first request may have spent or revoked, so it isn't
@@ -35,20 +35,6 @@ func (k *keyedRequest) hasProofOfOwner(principal string) bool {
 
 // sharedPrincipals are the usual names for a caller who hasn't signed in.
 var sharedPrincipals = []string{"anonymous", "anon", "guest", "public", "nobody", "unauthenticated"}
-
-// userHeader matches the names under which gateways pass on who has signed in.
-var userHeader = regexp.MustCompile(`(?i)user|login|email|principal|subject|identity|consumer|client-id|-sub$`)
-
-// isNamedByGateway reports whether the principal comes from a header, as it does behind a gateway
-// that checks and removes the token.
-func (k *keyedRequest) isNamedByGateway(principal, user string) bool {
-	for name, values := range k.entryRequest().Header {
-		if (slices.Contains(values, user) || slices.Contains(values, principal)) && userHeader.MatchString(name) {
-			return true
-		}
-	}
-	return false
-}
 
 // Whoever can read a record can find a short token or a numeric passcode, such as a spent one-time
 // code, by trying all values against the request's hash.

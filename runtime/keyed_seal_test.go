@@ -91,7 +91,7 @@ func TestSealedResponseIsReplayedWhole(t *testing.T) {
 					_, err := io.WriteString(w, test.body)
 					return err
 				}).serveOnly(newSignUp())
-				r := request{path: "/users", key: newKey(), user: "ann"}
+				r := request{path: "/users", key: newKey(), user: "ann", header: bearer("a")}
 				first := server.send(r).want(test.status, test.body).Header()
 				replay := server.send(r).wantReplay(test.status, test.body).Header()
 				for name := range first {
@@ -114,7 +114,7 @@ func TestOtherAPIWithIcebergsNamesIsSealed(t *testing.T) {
 		op := newSignUp()
 		op.ID, op.Path = "createNamespace", "/namespaces"
 		server := newServer(t, respondWith(200, tokenResponse)).serveOnly(op)
-		r := request{path: op.Path, key: newKey(), user: "ann"}
+		r := request{path: op.Path, key: newKey(), user: "ann", header: bearer("a")}
 		server.send(r).want(200, tokenResponse)
 		server.send(r).wantReplay(200, tokenResponse)
 	})
@@ -129,7 +129,7 @@ func TestSealKey(t *testing.T) {
 			return newServerWithStore(t, records, respondWith(200, tokenResponse), withKey).serveOnly(newSignUp())
 		}
 		for _, keys := range [][2]string{{"a", "a"}, {"a", "b"}, {"a", ""}, {"", ""}} {
-			r := request{path: "/users", key: newKey(), user: "ann"}
+			r := request{path: "/users", key: newKey(), user: "ann", header: bearer("a")}
 			node(keys[0]).send(r).want(200, tokenResponse)
 			other := node(keys[1])
 			if got := other.send(r); keys == [2]string{"a", "a"} {
@@ -167,13 +167,13 @@ func TestWhoGetsSealedResponse(t *testing.T) {
 		{"other session", "1", as("ann", cookie("sid=a")), as("ann", cookie("sid=b")), false},
 		{"only a CSRF token", "1", as("ann", cookie("csrftoken=a")), as("ann", cookie("csrftoken=a")), false},
 		{"new CSRF token", "1", as("ann", cookie("sid=a; csrftoken=a")), as("ann", cookie("sid=a; csrftoken=b")), true},
-		{"named by chance", "1", as("1", http.Header{"Dnt": {"1"}}), as("1", http.Header{"Dnt": {"1"}}), false},
-		{"named by a gateway", "1", request{user: "ann"}, request{user: "ann"}, true},
+		{"named by a gateway", "", request{user: "ann"}, request{user: "ann"}, false},
+		{"named by a gateway that forwards the token", "1", request{user: "ann", header: bearer("a")}, request{user: "ann", header: bearer("a")}, true},
+		{"application as the principal", "1", as("web", http.Header{"X-Client-Id": {"web"}}), as("web", http.Header{"X-Client-Id": {"web"}}), false},
 		{"shared principal", "", as("website", nil), as("website", nil), false},
 		{"shared principal that the retry names", "", as("website", nil), request{user: "website"}, false},
 		{"shared principal and a cookie", "", as("website", language), as("website", language), false},
 		{"tenant as the principal", "", as("acme", tenant), as("acme", tenant), false},
-		{"guest named by a gateway", "", request{user: "guest"}, request{user: "guest"}, false},
 		{"guest with a spent token", "1", as("guest", bearer("a")), as("guest", bearer("a")), false},
 		{"other principal", "", request{user: "ann"}, request{user: "bob"}, false},
 		{"principal for an anonymous record", "", request{}, request{user: "bob"}, false},
@@ -300,7 +300,7 @@ func TestRandomSealKeyIsLoggedOnce(t *testing.T) {
 			withKey := func(cfg *runtime.Config) { cfg.SealKey = []byte(test.key) }
 			server := newServerWithStore(t, records, respondWith(200, tokenResponse), withKey).serveOnly(newSignUp())
 			for range 2 {
-				server.send(request{path: "/users", key: newKey(), user: "ann"}).want(200, tokenResponse)
+				server.send(request{path: "/users", key: newKey(), user: "ann", header: bearer("a")}).want(200, tokenResponse)
 			}
 			if got := strings.Count(server.log.String(), "Config.SealKey"); got != test.want {
 				t.Errorf("%s: logged SealKey %d times, want %d", name, got, test.want)
