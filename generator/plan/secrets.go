@@ -10,20 +10,19 @@ import (
 	"unicode"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/internal/wire/secretname"
 )
 
-// A response property is secret if its name, reduced to lowercase letters, matches secretName or
-// credentialName but not harmlessName. In Iceberg's spec, configName holds settings that include
-// credentials, whereas "encryption-keys" holds no secrets.
+// A response property is secret if secretname.IsProperty says so, or if its name, reduced to lowercase
+// letters, matches credentialName but not harmlessName. In Iceberg's spec, configName holds settings
+// that include credentials.
 var (
-	secretName = regexp.MustCompile(`(token|secret|password|passwd|passphrase|passcode|jwt|cvc|cvv|` +
-		`(access|account|api|private|secret|session|shared|signing)key|auth(orization)?code)s?$|encryptionkey$`)
 	// credentialName also matches the names of component schemas, such as StorageCredential.
 	credentialName = regexp.MustCompile(`(credential|(signed|sas)(url|uri|link))s?$`)
 	configName     = regexp.MustCompile(`^(remotesigning)?configs?$`)
 	// codeName matches the secrets that may be numbers.
 	codeName     = regexp.MustCompile(`(cvc|cvv|code)s?$`)
-	harmlessName = regexp.MustCompile(`(page|next|continuation|sync)token$|(un|as)signed(url|uri|link)s?$`)
+	harmlessName = regexp.MustCompile(`(un|as)signed(url|uri|link)s?$`)
 )
 
 // isSecretName reports whether a response property or header with this name must not be stored.
@@ -42,11 +41,7 @@ func (x *secretIndex) isSecretName(name string) bool {
 
 // looksSecret reports whether name is commonly used for secrets.
 func looksSecret(name string) bool {
-	letters := lettersOf(name)
-	if secretName.MatchString(letters) && !harmlessName.MatchString(letters) {
-		return true
-	}
-	return isCredentialName(name)
+	return secretname.IsProperty([]byte(name)) || isCredentialName(name)
 }
 
 // isSecretProperty reports whether a property's name or schema marks it as a secret. owner is the

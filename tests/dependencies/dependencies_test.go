@@ -48,8 +48,8 @@ func TestDependencies(t *testing.T) {
 	}{
 		{"spec", "", [][]string{iceberg, clouds, databases, generators}},
 		{"templates", "", [][]string{iceberg, clouds, databases, generators, routers}},
-		{"generator/...", "templates internal/iceberg internal/wire/jsonread internal/wire/pathtemplate internal/config/textfile", [][]string{iceberg, clouds, databases, routers}},
-		{"cmd/gen", "cmd/gen/internal/starter cmd/gen/internal/stubs internal/config/flaghelp internal/iceberg internal/wire/jsonread internal/wire/pathtemplate internal/version internal/config/textfile spec examples generator/... templates", [][]string{iceberg, clouds, databases, routers}},
+		{"generator/...", "templates internal/iceberg internal/wire/jsonread internal/wire/pathtemplate internal/wire/secretname internal/config/textfile", [][]string{iceberg, clouds, databases, routers}},
+		{"cmd/gen", "cmd/gen/internal/starter cmd/gen/internal/stubs internal/config/flaghelp internal/iceberg internal/wire/jsonread internal/wire/pathtemplate internal/wire/secretname internal/version internal/config/textfile spec examples generator/... templates", [][]string{iceberg, clouds, databases, routers}},
 
 		{"store", "", [][]string{iceberg, clouds, databases, generators, routers}},
 		{"store/memory", "store", [][]string{iceberg, clouds, databases, generators, routers}},

@@ -67,6 +67,36 @@ func Matches(name string) bool {
 	return false
 }
 
+// propertyWords end the names of properties that hold a secret, unless one of cursorWords does.
+var (
+	propertyWords = []string{
+		"token", "secret", "password", "passwd", "passphrase", "passcode", "jwt", "cvc", "cvv", "accesskey", "accountkey",
+		"apikey", "privatekey", "secretkey", "sessionkey", "sharedkey", "signingkey", "authcode", "authorizationcode",
+		"recoverycode", "backupcode", "connectionstring",
+	}
+	cursorWords = []string{"pagetoken", "nexttoken", "continuationtoken", "synctoken"}
+)
+
+// IsProperty reports whether a property is named like a secret, or like a list of them. It is stricter
+// than Matches, and ignores case, digits and punctuation.
+func IsProperty(name []byte) bool {
+	letters := make([]byte, 0, 64)
+	for _, c := range name {
+		if lower := c | 0x20; 'a' <= lower && lower <= 'z' || isNonASCII(c) {
+			letters = append(letters, lower)
+		}
+	}
+	hasSuffix := func(word string) bool { return bytes.HasSuffix(letters, []byte(word)) }
+	if slices.ContainsFunc(cursorWords, hasSuffix) {
+		return false
+	}
+	if hasSuffix("encryptionkey") { // Iceberg's encryption-keys holds no secrets
+		return true
+	}
+	letters = bytes.TrimSuffix(letters, []byte("s"))
+	return slices.ContainsFunc(propertyWords, hasSuffix)
+}
+
 // settingPrefixes are the first segments of Iceberg and Hadoop settings, and settingSuffixes are
 // the secret-like endings of other dotted names. hasSettingAffix needs plain ASCII words.
 var (

@@ -13,6 +13,19 @@ import (
 
 // The files list the storage and login properties of iceberg-go 0.7.0, and of Iceberg's Java, Python and
 // Rust libraries of August 2026. If a property is a prefix, the list has it with the suffix "name".
+func TestIsProperty(t *testing.T) {
+	t.Parallel()
+	for name, want := range map[string]bool{
+		"access_token": true, "X-API-Key": true, "apiKeys": true, "secret2": true, "recovery_codes": true,
+		"connectionString": true, "encryption-key": true, "encryption-keys": false, "nextPageToken": false,
+		"token_type": false, "key": false, "": false,
+	} {
+		if got := secretname.IsProperty([]byte(name)); got != want {
+			t.Errorf("IsProperty(%q) = %t, want %t", name, got, want)
+		}
+	}
+}
+
 func TestIcebergProperties(t *testing.T) {
 	t.Parallel()
 	for file, want := range map[string]bool{
