@@ -15,7 +15,8 @@ import (
 func TestTextKeyWithProblemDetails(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		guard, closeGuard, err := sqlguard.Open(t.Context(), "sqlite:"+filepath.Join(t.TempDir(), "keys.db"), runtime.Config{})
+		cfg := runtime.Config{SealKey: make([]byte, 32)}
+		guard, closeGuard, err := sqlguard.Open(t.Context(), "sqlite:"+filepath.Join(t.TempDir(), "keys.db"), cfg)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -33,7 +33,7 @@ func newEndpoint(op *Operation) endpoint {
 	standard := iceberg.Identify(op.ID, op.Method, op.Path)
 	recognized, _, _ := iceberg.Recognize(op.Method, op.Path)
 	isKeyedInSpec := standard.IsKnown() || (recognized.IsKnown() && recognized.Effect != iceberg.NoChange)
-	isIceberg := isKeyedInSpec && op.CheckKey == nil // only other specs describe their keys
+	isIceberg := isKeyedInSpec && !op.isOpaque()
 	if op.Rule != nil {
 		// An invalid rule resolves to an opaque one, so the error can be ignored.
 		declared, _ := iceberg.Declared(*op.Rule).Resolve(op.Method, op.Path, op.Status)

@@ -48,8 +48,8 @@ func BenchmarkGuard(b *testing.B) {
 	}
 }
 
-// BenchmarkSecrets measures a new key on another API, without secrets, with a sealed response, and
-// with a password in the request.
+// BenchmarkSecrets measures a new key on another API, without declared secrets, with one in the
+// response, and with a password in the request.
 func BenchmarkSecrets(b *testing.B) {
 	for _, kind := range []string{"plain", "sealed", "password"} {
 		b.Run(kind, func(b *testing.B) {

@@ -70,19 +70,24 @@ func (k *keyedRequest) newBinding(key string) (_ store.Binding, err error) {
 			return store.Binding{}, err
 		}
 	}
-	request := k.boundRequest()
-	bound := request.Binding()
-	if op := k.state.op; len(op.Passwords) > 0 || op.hasSecretPath() {
-		if bound, err = request.Conceal(bound, key, len(op.Passwords) > 0); err != nil {
-			return store.Binding{}, err
-		}
+	request := k.boundRequest(key)
+	var bound store.Binding
+	tenant := binding.Tenant
+	switch op := k.state.op; {
+	case op.isOpaque():
+		bound, err = request.Conceal(request.Secret.Scheme())
+		tenant = request.Secret.Tenant
+	case op.hasSecretPath():
+		bound, err = request.Conceal(binding.SaltedScheme)
+	default:
+		bound = request.Binding()
 	}
 	tenantHeaders := k.g.cfg.TenantHeaders
 	if k.state.op.declaresHost() {
 		tenantHeaders = append(slices.Clip(tenantHeaders), "Host")
 	}
-	bound.Operation += binding.Tenant(k.entryRequest(), tenantHeaders)
-	return bound, nil
+	bound.Operation += tenant(k.entryRequest(), tenantHeaders)
+	return bound, err
 }
 
 // hasSecretPath reports whether a path parameter is a password or token.
@@ -103,7 +108,7 @@ func (op *Operation) declaresHost() bool {
 	return slices.Contains(op.Selectors, RequestField{"header", "Host"})
 }
 
-func (k *keyedRequest) boundRequest() binding.Request {
+func (k *keyedRequest) boundRequest(key string) binding.Request {
 	return binding.Request{
 		HTTP:        k.r,
 		OperationID: k.state.op.ID,
@@ -112,11 +117,12 @@ func (k *keyedRequest) boundRequest() binding.Request {
 		Principal:   Principal(k.r.Context()),
 		Selectors:   fieldsOf(k.state.op.Selectors),
 		Credentials: fieldsOf(k.state.op.Credentials),
+		Secret:      binding.Secret{SealKey: k.g.cfg.SealKey, Key: key},
 	}
 }
 
 // isSameRequest reports whether record is bound to this request. It returns an error if the record
-// uses an unknown hash version.
+// uses an unknown hash version or another Config.SealKey.
 func (k *keyedRequest) isSameRequest(record *store.Record) (bool, error) {
 	own := k.binding
 	stored := record.Binding
@@ -124,7 +130,7 @@ func (k *keyedRequest) isSameRequest(record *store.Record) (bool, error) {
 		return false, nil
 	}
 
-	request := k.boundRequest()
+	request := k.boundRequest(k.key.Claim.Key)
 	return request.Matches(own, stored)
 }
 

@@ -230,6 +230,9 @@ func TestDeclaredHostIsCompared(t *testing.T) {
 				t.Errorf("%s on another host: got %d %s, want %d", op.ID, got.Code, got.Body, test.want)
 			}
 
+			if op.CheckKey != nil { // its record can't be copied to another key
+				return
+			}
 			// A record from release 0.22 has the same request hash, but no digest of the host.
 			record := server.record(key)
 			claim := store.Claim{Key: newKey(), Token: store.NewToken(), Binding: record.Binding, Lease: time.Minute, Retain: time.Hour}

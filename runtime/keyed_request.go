@@ -93,7 +93,7 @@ func (k *keyedRequest) serveKeyed() error {
 		k.preset = k.w.Header().Clone()
 	}
 	if state.op.needsPrincipal() && Principal(k.r.Context()) == "" {
-		k.history.NoteCaller(k.caller.Credentials())
+		k.history.NoteCaller(k.keyedCredentials())
 	}
 
 	// DuckDB's commits get their key from the proxy, and may be resent without it.
@@ -225,18 +225,23 @@ const (
 // error for a reused key. It returns false if the record has no outcome because its attempt is
 // still running or was lost.
 func (k *keyedRequest) respondFromRecord(record *store.Record) (done bool, err error) {
+	opened := *record
+	record = &opened
+	if record.Outcome, err = outcome.Open(record.Outcome, k.secret()); err != nil {
+		return true, k.unreadableRecordError(err)
+	}
 	same, err := k.isSameRequest(record)
 	if err != nil {
-		return true, k.notReplayableError("it was written by a newer release", err)
+		return true, k.unreadableRecordError(err)
 	}
 	if !same && k.mayDifferOnlyByPosition(record) {
 		return true, k.g.overrideRejection(k.r, k.state.op, k.keyReusedError())
 	}
-	if !same || !binding.HasSameTenant(record.Binding.Operation, k.entryRequest()) {
+	if !same || !k.secret().HasSameTenant(record.Binding, k.entryRequest()) {
 		// This may still be the first caller. A guard without an entry point binds the key to the headers
 		// that middleware has set, and a commit's retry may reach another node under another address.
 		mayBeOtherNode := k.state.op.declaresHost() && !k.state.op.needsPrincipal()
-		if same && (mayBeOtherNode || binding.HasSameTenant(record.Binding.Operation, k.r)) {
+		if same && (mayBeOtherNode || k.secret().HasSameTenant(record.Binding, k.r)) {
 			return true, k.g.overrideRejection(k.r, k.state.op, k.keyReusedError())
 		}
 		return true, k.keyReusedError()

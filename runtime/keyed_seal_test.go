@@ -20,7 +20,7 @@ func newSignUp() *runtime.Operation {
 	return &runtime.Operation{
 		ID: "signUp", Method: http.MethodPost, Path: "/users", Idempotent: true, KeyHeader: keyHeader,
 		Rule: &runtime.Rule{Effect: "unknown"}, CheckKey: func(string) error { return nil },
-		Secrets: []runtime.Secret{{Pointer: "/token"}}, ErrorSecrets: []runtime.Secret{{Pointer: "/receipt"}},
+		Secrets:       []runtime.Secret{{Pointer: "/token"}},
 		SecretHeaders: []string{"X-Token"}, RequestTokens: []string{"refresh_token"},
 	}
 }
@@ -31,7 +31,7 @@ func bearer(token string) http.Header { return http.Header{"Authorization": {"Be
 func (s *testServer) wantNoSecretIn(key string) {
 	s.t.Helper()
 	record := s.record(key)
-	text := fmt.Sprint(record.Binding.Operation, record.Outcome.Header, string(record.Outcome.Payload))
+	text := fmt.Sprint(record.Binding.Operation, record.Audit, record.Outcome.Header, string(record.Outcome.Payload))
 	if strings.Contains(text, "hidden") {
 		s.t.Errorf("record = %q, want no secret", text)
 	}
@@ -42,6 +42,7 @@ func (s *testServer) serveOnly(op *runtime.Operation) *testServer {
 	handler := s.guard.Handler(op, op.Path, s.handle)
 	s.http = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Add("Set-Cookie", "theme=dark")
+		w.Header().Add("Vary", "Origin")
 		if user := r.Header.Get("X-User"); user != "" {
 			r = r.WithContext(runtime.WithPrincipal(r.Context(), user))
 		}
@@ -52,32 +53,49 @@ func (s *testServer) serveOnly(op *runtime.Operation) *testServer {
 
 func TestSealedResponseIsReplayedWhole(t *testing.T) {
 	t.Parallel()
+	const json = "application/json"
+	// What the same user gets with a refreshed token.
+	const whole, withoutHeader, nothing = 0, 1, 2
 	for _, test := range []struct {
 		name                       string
 		status                     int
 		header, value, media, body string
-		isSealed                   bool
+		refreshed                  int
 	}{
-		{"field", 201, "", "", "application/json", tokenResponse, true},
-		{"field of an error", 402, "", "", "application/json", tokenResponse, true},
-		{"field that only errors declare", 402, "", "", "application/json", `{"receipt":"hidden"}`, true},
-		{"the same field in a success", 200, "", "", "application/json", `{"receipt":"r"}`, false},
-		{"error in XML", 402, "", "", "application/xml", `<receipt>hidden</receipt>`, true},
-		{"form", 200, "", "", "application/x-www-form-urlencoded", "token=hidden", true},
-		{"signed URL", 200, "", "", "application/json", `{"url":"https://w/a?sig=hidden"}`, true},
-		{"signed Location", 201, "Location", "https://w/a?sig=hidden", "application/json", `{}`, true},
-		{"redirect with a cookie", 303, "Set-Cookie", "id=hidden", "text/html", "moved", true},
-		{"declared header", 200, "X-Token", "hidden", "application/json", `{}`, true},
-		{"cookie", 200, "Set-Cookie", "id=hidden", "application/json", `{}`, true},
-		{"undeclared setting", 200, "", "", "application/json", `{"config":{"db":{"password":"hidden"}}}`, true},
-		{"ordinary settings", 200, "", "", "application/json", `{"config":{"max_tokens":"4","tokenizer":"a","token_ttl":"5m"}}`, false},
-		{"group of secret settings", 200, "", "", "application/json", `{"config":{"credentials":{"pass":"hidden"}}}`, true},
-		{"settings as text", 200, "", "", "application/json", `{"config":"password = hidden"}`, true},
-		{"deleted cookie", 200, "Set-Cookie", "flash=; Max-Age=0", "application/json", `{}`, false},
-		{"empty token", 200, "", "", "application/json", `{"token":""}`, false},
-		{"empty list of tokens", 200, "", "", "application/json", `{"token":[]}`, false},
-		{"no secret", 200, "", "", "application/json", `{"token":null}`, false},
-		{"error in plain text", 409, "", "", "text/plain", "taken", false},
+		{"field", 201, "", "", json, tokenResponse, nothing},
+		{"field of an error", 402, "", "", json, tokenResponse, nothing},
+		{"error as a form", 402, "", "", "application/x-www-form-urlencoded", "error=card&token=hidden", nothing},
+		{"error as XML", 402, "", "", "application/xml", "<error><token>hidden</token></error>", nothing},
+		{"error as text", 400, "", "", "text/plain", "the token is missing", whole},
+		{"form", 200, "", "", "application/x-www-form-urlencoded", "token=hidden", nothing},
+		{"signed URL", 200, "", "", json, `{"url":"https://w/a?sig=hidden"}`, nothing},
+		{"URL with a password", 200, "", "", json, `{"db":"postgres://ann:hidden@db"}`, nothing},
+		{"signed Location", 201, "Location", "https://w/a?sig=hidden", json, `{}`, nothing},
+		{"declared header", 200, "X-Token", "hidden", json, `{}`, nothing},
+		{"renewed token", 204, "X-Auth-Token", "hidden-1", "", "", withoutHeader},
+		{"long value under any name", 200, "X-Ticket", "hidden-0123456789", json, `{}`, withoutHeader},
+		{"URL with a token", 200, "Content-Location", "/in?token=hidden-1", json, `{}`, withoutHeader},
+		{"job's address", 202, "Operation-Location", "/jobs/hidden-0123456789", json, `{}`, whole},
+		{"envelope", 200, "", "", json, `{"data":[{"accessToken":"hidden-1"}]}`, nothing},
+		{"envelope of an error", 402, "", "", json, `{"error":{"client_secret":"hidden-1"}}`, nothing},
+		{"list", 200, "", "", json, `{"recovery_codes":["hidden-1"]}`, nothing},
+		{"cookie", 303, "Set-Cookie", "session=hidden", json, `{}`, withoutHeader},
+		{"CSRF header", 200, "X-Csrf-Token", "hidden-1", json, `{}`, withoutHeader},
+		{"header of an error", 409, "X-Token", "hidden", "text/plain", "taken", withoutHeader},
+		{"deleted cookie", 200, "Set-Cookie", "flash=; Max-Age=0", json, `{}`, whole},
+		{"unusual names", 200, "X-Job", "hidden \xff", json, `{"voucher":"hidden"}`, whole},
+		{"CORS", 200, "Access-Control-Allow-Credentials", "true", json, `{}`, whole},
+		{"quota", 200, "X-Remaining-Tokens", "100000000", json, `{}`, whole},
+		{"header that middleware has set", 200, "Vary", "Accept", json, `{}`, whole},
+		{"cursor and enum", 200, "", "", json, `{"next_page_token":"0123456789","pay_token":"ethereum","PaginationToken":"0123456789"}`, whole},
+		{"masked values", 200, "", "", json, `{"password":"********","api_key":"[REDACTED]","db":"postgres://ann:****@db"}`, whole},
+		{"error code for a field", 400, "", "", json, `{"errors":{"password":["too_short"]}}`, whole},
+		{"config", 200, "", "", json, `{"config":{"headers":{"Authorization":"Bearer hidden-0123456789"}}}`, nothing},
+		{"plain config", 200, "", "", json, `{"config":{"tokenizer":"bert-base-uncased","secret_name":"db-credentials-2027"}}`, whole},
+		{"password of letters", 200, "", "", json, `{"password":"hiddenword"}`, nothing},
+		{"error about a field", 400, "", "", json, `{"errors":{"password":["is too short"]}}`, whole},
+		{"empty token", 200, "", "", json, `{"token":""}`, whole},
+		{"large body", 200, "", "", json, `{"text":"` + strings.Repeat("hidden", 1000) + `"}`, whole},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
@@ -88,24 +106,88 @@ func TestSealedResponseIsReplayedWhole(t *testing.T) {
 						w.Header().Add(test.header, test.value)
 					}
 					w.WriteHeader(test.status)
-					_, err := io.WriteString(w, test.body)
-					return err
+					_, _ = io.WriteString(w, test.body)
+					return nil
 				}).serveOnly(newSignUp())
 				r := request{path: "/users", key: newKey(), user: "ann", header: bearer("a")}
 				first := server.send(r).want(test.status, test.body).Header()
-				replay := server.send(r).wantReplay(test.status, test.body).Header()
-				for name := range first {
-					if !slices.Equal(first[name], replay[name]) {
-						t.Errorf("replay's %s = %q, want %q", name, replay[name], first[name])
+				wantHeader := func(replay http.Header) {
+					for name := range first {
+						if !slices.Equal(first[name], replay[name]) {
+							t.Errorf("replay's %s = %q, want %q", name, replay[name], first[name])
+						}
 					}
 				}
+				wantHeader(server.send(r).wantReplay(test.status, test.body).Header())
 				server.wantNoSecretIn(r.key)
-				if kind := server.record(r.key).Outcome.Kind; (kind == store.KindSealed) != test.isSealed {
-					t.Errorf("record is %s, want sealed = %t", kind, test.isSealed)
+				if o := server.record(r.key).Outcome; o.Kind != store.KindSealed || len(o.Header) != 1 || len(o.Payload) > 1000 {
+					t.Errorf("record is %s with header %v and %d bytes, want it sealed and compressed", o.Kind, o.Header, len(o.Payload))
 				}
+
+				r.header = bearer("b")
+				if got := server.send(r); test.refreshed == nothing {
+					if got.Code != 500 || strings.Contains(fmt.Sprint(got.Header(), got.Body), "hidden") {
+						t.Errorf("retry with another token returned %d %q, want 500", got.Code, got.Body)
+					}
+				} else if header := got.wantReplay(test.status, test.body).Header(); test.refreshed == whole {
+					wantHeader(header)
+				} else if strings.Contains(fmt.Sprint(header), "hidden") {
+					t.Errorf("retry with another token got the header %v", header)
+				}
+				server.wantRuns(1)
 			})
 		})
 	}
+}
+
+func TestEchoedValueNeedsNoProof(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct {
+		query, sent, body string
+		status, want      int
+	}{
+		{"", `{"token":"hidden-1"}`, `{"token":"hidden-1"}`, 200, 200},
+		{"", `{"source":"hidden-1"}`, `{"card":{"token":"hidden-1"}}`, 402, 402},
+		{"", `{"a":"hidden-1"}`, `{"refresh_token":"hidden-1","access_token":"hidden-2"}`, 200, 500},
+		{"", `{"a":"hidden-1"}`, `{"recovery_codes":["hidden-1","hidden-2"]}`, 200, 500},
+		{"", `{"a":"hidden-1"}`, `{"token":"hidden-1","url":"https://w/a?sig=hidden"}`, 402, 500},
+		{"", `{"grant_type":"refresh_token"}`, `{"refresh_token" : "hidden-1"}`, 200, 500},
+		{"?key=hidden-1", `{}`, `{"token":"hidden-1"}`, 200, 500},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			op := newSignUp()
+			op.Credentials = []runtime.RequestField{{In: "query", Name: "key"}}
+			server := newServer(t, respondWith(test.status, test.body)).serveOnly(op)
+			r := request{path: op.Path + test.query, key: newKey(), user: "ann", body: test.sent}
+			server.send(r).want(test.status, test.body)
+			server.wantNoSecretIn(r.key)
+			r.path = op.Path + "?key=other"
+			if got := server.send(r); got.Code != test.want || (got.Body.String() == test.body) != (test.want != 500) {
+				t.Errorf("%+v: retry returned %d %s", test, got.Code, got.Body)
+			}
+		})
+	}
+}
+
+func TestSummaryIsSealed(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		withReplay := func(cfg *runtime.Config) {
+			cfg.Replay = func(_ context.Context, _ *runtime.Request, summary []byte) (any, error) { return len(summary), nil }
+		}
+		server := newServer(t, func(w http.ResponseWriter, r *http.Request) error {
+			runtime.Summarize(r.Context(), []byte("hidden"))
+			w.Header().Set("X-Job", "hidden")
+			w.Header().Set("X-Token", "old")
+			return respondWith(200, tokenResponse)(w, r)
+		}, withReplay).serveOnly(newSignUp())
+		r := request{path: "/users", key: newKey(), user: "ann", header: bearer("a")}
+		server.send(r).want(200, tokenResponse)
+		server.wantNoSecretIn(r.key)
+		if got := server.send(r).wantReplay(200, "6\n").Header(); got.Get("X-Job") == "" || got.Get("X-Token") != "" {
+			t.Errorf("replay's header = %v, want X-Job but not X-Token", got)
+		}
+	})
 }
 
 func TestOtherAPIWithIcebergsNamesIsSealed(t *testing.T) {
@@ -132,7 +214,7 @@ func TestSealKey(t *testing.T) {
 			r := request{path: "/users", key: newKey(), user: "ann", header: bearer("a")}
 			node(keys[0]).send(r).want(200, tokenResponse)
 			other := node(keys[1])
-			if got := other.send(r); keys == [2]string{"a", "a"} {
+			if got := other.send(r); keys[0] == keys[1] {
 				got.wantReplay(200, tokenResponse)
 			} else if got.Code != 500 || !strings.Contains(other.log.String(), "Config.SealKey") {
 				t.Errorf("keys %q: retry returned %d and logged %q, want 500 and the setting's name", keys, got.Code, other.log)
@@ -184,6 +266,9 @@ func TestWhoGetsSealedResponse(t *testing.T) {
 		{"only an undeclared cookie", "", request{header: language}, request{header: language}, false},
 		{"only the key", "", request{}, request{}, false},
 		{"same password", "1", request{body: password}, request{body: password}, true},
+		{"undeclared password", "1", request{body: `{"password":"tea"}`}, request{body: `{"password":"tea"}`}, true},
+		{"abbreviated password", "", request{body: `{"pass":"tea"}`}, request{body: `{"pass":"tea"}`}, true},
+		{"day pass and a guessable key", "1", request{body: `{"pass":"day"}`}, request{body: `{"pass":"day"}`}, false},
 		{"other password", "1", request{body: password}, request{body: `{"user":{"password":"coffee"}}`}, false},
 		{"numeric password", "", request{body: pin}, request{body: pin}, false},
 		{"one-time code", "", request{body: code}, request{body: code}, false},
@@ -219,34 +304,51 @@ func TestWhoGetsSealedResponse(t *testing.T) {
 	}
 }
 
-func TestPasswordHasSlowSaltedHash(t *testing.T) {
+func TestRecordConfirmsNoGuess(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		records, op := newMemory(t), newSignUp()
-		op.Passwords = []string{"password"}
-		server := newServerWithStore(t, records, respondWith(200, `{}`)).serveOnly(op)
-		earlier := newServerWithStore(t, records, respondWith(200, `{}`)).serveOnly(newSignUp())
-		hashes := map[store.Hash]bool{}
-		for _, writer := range []*testServer{server, server, earlier} {
-			r := request{path: op.Path, key: newKey(), body: `{"password":"tea"}`}
-			writer.send(r).want(200, `{}`)
-			hashes[server.record(r.key).Binding.Request] = true
+		header := http.Header{"X-Tenant": {"acme"}, "Authorization": {"Bearer a"}}
+		r := request{path: "/users", key: newKey(), body: `{"word":"tea"}`, header: header}
+		seen := map[string]bool{}
+		for _, key := range []string{"a", "b"} {
+			withKey := func(cfg *runtime.Config) { cfg.SealKey = []byte(strings.Repeat(key, 32)) }
+			server := newServer(t, respondWith(200, `{}`), withKey).serveOnly(newSignUp())
+			server.send(r).want(200, `{}`)
 			server.send(r).wantReplay(200, `{}`)
-			if got := earlier.send(r); writer == server && got.Code != 500 {
-				t.Errorf("retry on a node without Passwords returned %d, want 500", got.Code)
+			record := server.record(r.key)
+			_, tenant, _ := strings.Cut(record.Binding.Operation, "tenant=")
+			for _, digest := range []string{record.Binding.Request.String(), tenant, record.Audit} {
+				if digest == "" || seen[digest] {
+					t.Errorf("digest %q doesn't depend on the SealKey", digest)
+				}
+				seen[digest] = true
 			}
-			r.body = `{"password":"coffee"}`
-			server.send(r).wantError(422, runtime.TypeKeyReused)
+			server.send(request{path: r.path, key: r.key, body: `{"word":"coffee"}`, header: header}).wantError(422, runtime.TypeKeyReused)
+			server.send(request{path: r.path, key: r.key, body: r.body, header: bearer("a")}).wantError(422, runtime.TypeKeyReused)
 		}
-		if len(hashes) != 3 {
-			t.Errorf("3 records of one request have %d different hashes, want 3", len(hashes))
-		}
-		server.wantRuns(2)
-		earlier.wantRuns(1)
 	})
 }
 
-func TestCookieSetAheadOfGuardIsNotSealed(t *testing.T) {
+func TestLostAttemptUnderAnotherSealKey(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		records, r := newMemory(t), request{path: "/users", key: newKey()}
+		node := func(key string) *testServer {
+			return newServerWithStore(t, records, respondWith(502, `{}`), func(cfg *runtime.Config) {
+				cfg.SealKey = []byte(strings.Repeat(key, 32))
+				cfg.RefuseRerun = func(context.Context, *runtime.Request) bool { return false }
+			}).serveOnly(newSignUp())
+		}
+		node("a").send(r)
+		other := node("b")
+		if got := other.send(r); got.Code != 500 || !strings.Contains(other.log.String(), "Config.SealKey") {
+			t.Errorf("retry returned %d and logged %q, want 500 and the setting's name", got.Code, other.log)
+		}
+		other.wantRuns(0)
+	})
+}
+
+func TestCookieSetAheadOfGuardIsNotStored(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		op := newSignUp()
@@ -262,48 +364,132 @@ func TestCookieSetAheadOfGuardIsNotSealed(t *testing.T) {
 	})
 }
 
-func TestRenewedCookieIsNotSealed(t *testing.T) {
+func TestCookieWithoutProof(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		server := newServer(t, func(w http.ResponseWriter, _ *http.Request) error {
-			w.Header().Add("Set-Cookie", "csrf=same; Max-Age=60")
-			w.WriteHeader(http.StatusNoContent)
-			return nil
-		}).serveOnly(newSignUp())
-		for cookie, isSealed := range map[string]bool{"csrf=same": false, "csrf=old": true, "other=same": true} {
-			r := request{path: "/users", key: newKey(), user: "ann", header: http.Header{"Cookie": {cookie}}}
-			server.send(r).want(204, "")
-			if kind := server.record(r.key).Outcome.Kind; (kind == store.KindSealed) != isSealed {
-				t.Errorf("with cookie %s, the record is %s, want sealed = %t", cookie, kind, isSealed)
+	for _, test := range []struct {
+		user, sent, set string
+		isDeclared      bool
+		want            int
+	}{
+		{"", "", "lang=hidden", false, 204},
+		{"", "", "_csrf=hidden; HttpOnly", false, 204},
+		{"", "sid=hidden", "sid=hidden; Max-Age=60", false, 204},
+		{"", "", "sid=hidden", false, 500},
+		{"guest", "", "app=hidden; HttpOnly", false, 500},
+		{"ann", "", "sid=hidden; HttpOnly", false, 204},
+		{"ann", "", "role=hidden", true, 500},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			op := newSignUp()
+			if test.isDeclared {
+				op.SecretHeaders = []string{"Set-Cookie"}
 			}
-		}
-	})
+			server := newServer(t, func(w http.ResponseWriter, _ *http.Request) error {
+				w.Header().Add("Set-Cookie", test.set)
+				w.WriteHeader(http.StatusNoContent)
+				return nil
+			}).serveOnly(op)
+			r := request{path: "/users", key: newKey(), user: test.user, header: http.Header{"Cookie": {test.sent}}}
+			server.send(r).want(204, "")
+			if got := server.send(r); got.Code != test.want || strings.Contains(fmt.Sprint(got.Header()), "hidden") {
+				t.Errorf("%+v: retry returned %d with %v, want no cookie", test, got.Code, got.Header())
+			}
+		})
+	}
 }
 
-// databaseStore looks like a SQL store to the guard.
-type databaseStore struct{ store.Store }
-
-func (databaseStore) IsOutage(context.Context, error) bool { return false }
-
-func TestRandomSealKeyIsLoggedOnce(t *testing.T) {
+func TestTokenHeaderForGuestNeedsProof(t *testing.T) {
 	t.Parallel()
-	for name, test := range map[string]struct {
-		isDurable bool
-		key       string
-		want      int
-	}{"durable": {true, "", 1}, "durable with a key": {true, strings.Repeat("k", 32), 0}, "in memory": {false, "", 0}} {
+	for name, want := range map[string]int{"X-Auth-Token": 500, "X-Ticket": 204} {
 		synctest.Test(t, func(t *testing.T) {
-			var records store.Store = newMemory(t)
-			if test.isDurable {
-				records = databaseStore{records}
+			server := newServer(t, func(w http.ResponseWriter, _ *http.Request) error {
+				w.Header().Set(name, "hidden-0123456789")
+				w.WriteHeader(http.StatusNoContent)
+				return nil
+			}).serveOnly(newSignUp())
+			r := request{path: "/users", key: newKey()}
+			server.send(r).want(204, "")
+			if got := server.send(r); got.Code != want || got.Header().Get(name) != "" {
+				t.Errorf("%s: retry returned %d with %v, want %d without it", name, got.Code, got.Header(), want)
 			}
-			withKey := func(cfg *runtime.Config) { cfg.SealKey = []byte(test.key) }
-			server := newServerWithStore(t, records, respondWith(200, tokenResponse), withKey).serveOnly(newSignUp())
+		})
+	}
+}
+
+// lastingStore may outlive the process, for all the guard knows.
+type lastingStore struct{ store.Store }
+
+func TestSealKeyIsRequired(t *testing.T) {
+	t.Parallel()
+	addition := newSignUp()
+	addition.CheckKey, addition.Passwords = nil, []string{"password"}
+	for name, test := range map[string]struct {
+		records   store.Store
+		cfg       runtime.Config
+		op        *runtime.Operation
+		isRefused bool
+	}{
+		"no key":   {lastingStore{newMemory(t)}, runtime.Config{}, newSignUp(), true},
+		"key":      {lastingStore{newMemory(t)}, runtime.Config{SealKey: make([]byte, 32)}, newSignUp(), false},
+		"volatile": {lastingStore{newMemory(t)}, runtime.Config{Volatile: true}, newSignUp(), false},
+		"addition": {lastingStore{newMemory(t)}, runtime.Config{}, addition, false},
+		"memory":   {newMemory(t), runtime.Config{}, newSignUp(), false},
+		"no store": {nil, runtime.Config{}, newSignUp(), false},
+	} {
+		guard, err := runtime.NewGuard(test.records, test.cfg)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, install := range []func(){
+			func() { guard.Handler(test.op, test.op.Path, respondWith(200, `{}`)) },
+			func() { runtime.Middleware(guard, []*runtime.Operation{test.op}) },
+		} {
+			func() {
+				defer func() {
+					if got := fmt.Sprint(recover()); strings.Contains(got, "openssl rand") != test.isRefused {
+						t.Errorf("%s: panic = %s, want refused = %t", name, got, test.isRefused)
+					}
+				}()
+				install()
+			}()
+		}
+	}
+}
+
+func TestAdditionWithoutSealKeyWarnsOnce(t *testing.T) {
+	t.Parallel()
+	for body, want := range map[string]int{tokenResponse: 1, `{"id":1}`: 0} {
+		synctest.Test(t, func(t *testing.T) {
+			op := newSignUp()
+			op.CheckKey = nil
+			server := newServerWithStore(t, lastingStore{newMemory(t)}, respondWith(200, body)).serveOnly(op)
 			for range 2 {
-				server.send(request{path: "/users", key: newKey(), user: "ann", header: bearer("a")}).want(200, tokenResponse)
+				server.send(request{path: op.Path, key: newKey(), user: "ann", header: bearer("a")}).want(200, body)
 			}
-			if got := strings.Count(server.log.String(), "Config.SealKey"); got != test.want {
-				t.Errorf("%s: logged SealKey %d times, want %d", name, got, test.want)
+			if got := strings.Count(server.log.String(), "Config.SealKey"); got != want {
+				t.Errorf("response %s logged %d warnings, want %d", body, got, want)
+			}
+		})
+	}
+}
+
+func TestAdditionIsSealedOnlyWithSecret(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct {
+		passwords []string
+		body      string
+		isSealed  bool
+	}{{nil, `{"id":1}`, false}, {nil, tokenResponse, true}, {[]string{"password"}, `{"note":"hidden"}`, true}} {
+		synctest.Test(t, func(t *testing.T) {
+			op := newSignUp()
+			op.CheckKey, op.Passwords = nil, test.passwords
+			server := newServer(t, respondWith(200, test.body)).serveOnly(op)
+			r := request{path: op.Path, key: newKey(), user: "ann", header: bearer("a")}
+			server.send(r).want(200, test.body)
+			server.send(r).wantReplay(200, test.body)
+			server.wantNoSecretIn(r.key)
+			if kind := server.record(r.key).Outcome.Kind; (kind == store.KindSealed) != test.isSealed {
+				t.Errorf("%+v: record is %s", test, kind)
 			}
 		})
 	}
@@ -311,12 +497,12 @@ func TestRandomSealKeyIsLoggedOnce(t *testing.T) {
 
 func TestSecretInPathIsNotStored(t *testing.T) {
 	t.Parallel()
-	for _, isPassword := range []bool{true, false} {
+	for _, isAddition := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
 			op := newSignUp()
-			op.Path, op.RequestTokens = "/invitations/{code}", []string{"code"}
-			if isPassword {
-				op.Passwords, op.RequestTokens = op.RequestTokens, nil
+			op.Path = "/invitations/{code}"
+			if isAddition {
+				op.CheckKey, op.RequestTokens = nil, []string{"code"}
 			}
 			server := newServer(t, respondWith(200, `{}`))
 			handle := func(w http.ResponseWriter, r *http.Request) { _ = server.handle(w, r) }
@@ -330,26 +516,6 @@ func TestSecretInPathIsNotStored(t *testing.T) {
 				server.send(r).wantError(422, runtime.TypeKeyReused)
 			}
 			server.wantRuns(1)
-		})
-	}
-}
-
-func TestEchoedPasswordIsSealed(t *testing.T) {
-	t.Parallel()
-	const multipart = "--b\r\nContent-Disposition: form-data; name=password\r\n\r\nhidden+<\r\n--b--\r\n"
-	for _, test := range []struct{ media, body, rejection string }{
-		{"application/json", `{"password":"hidden+<"}`, `{"message":"hidden+\u003c is too short"}`},
-		{"application/x-www-form-urlencoded", "password=hidden%2B%3C", `{"form":"<input value='hidden&#43;&lt;'>"}`},
-		{"multipart/form-data; boundary=b", multipart, `{"next":"/again?password=hidden%2B%3C"}`},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			op := newSignUp()
-			op.Passwords = []string{"password"}
-			server := newServer(t, respondWith(400, test.rejection)).serveOnly(op)
-			r := request{path: op.Path, key: newKey(), body: test.body, header: http.Header{"Content-Type": {test.media}}}
-			server.send(r).want(400, test.rejection)
-			server.wantNoSecretIn(r.key)
-			server.send(r).wantReplay(400, test.rejection)
 		})
 	}
 }

@@ -15,8 +15,8 @@ type Binding struct {
 	Operation string
 	// Principal is the SHA-256 of the principal's name.
 	Principal Hash
-	// Request is the SHA-256 of the operation, path values, query and body. For a request with
-	// secrets, it is a salted hash of that.
+	// Request is the SHA-256 of the operation, path values, query and body. For a request that may
+	// have secrets, it is a keyed or salted hash of that.
 	Request Hash
 }
 
@@ -78,7 +78,7 @@ const (
 	// is empty. The guard replays such a record only if it can reproduce the response without
 	// changing the catalog again.
 	KindOmitted Kind = "omitted"
-	// KindSealed is a response with secrets, which the guard has encrypted.
+	// KindSealed is a response or summary that the guard has encrypted.
 	KindSealed Kind = "sealed"
 )
 

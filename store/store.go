@@ -25,8 +25,8 @@
 // # Implementing a minimal store
 //
 // A store must implement Store and populate every Record field. It may ignore Claim.NoTakeover and,
-// in Reserve, Claim.Retry. Transactional, Exclusive, Durable and OutageDetector are optional. Each
-// field and interface documents the consequences of omitting it.
+// in Reserve, Claim.Retry. Transactional, Exclusive, Durable, Volatile and OutageDetector are
+// optional. Each field and interface documents the consequences of omitting it.
 //
 // After a lost attempt, the guard relies on three Record fields to decide whether the retry may
 // run:
@@ -181,6 +181,13 @@ type Durable interface {
 	// AwaitDurable blocks until all changes visible in the store's database are durable. Call it,
 	// outside any transaction, before reporting a success that you observed only through a read.
 	AwaitDurable(ctx context.Context) error
+}
+
+// Volatile is a store that can tell whether its records end with the process. Without this
+// interface, the guard assumes that they persist, so an API other than Iceberg's needs a SealKey.
+type Volatile interface {
+	// IsVolatile reports whether only this process can ever read the records.
+	IsVolatile() bool
 }
 
 // Mutation runs the backend's handler and returns its outcome.

@@ -291,22 +291,6 @@ paths:
 	checkFragments(t, gen(withKey, "diff", old, "-").stdout, "createNamespace doesn't store: /token\n", "!is sealed")
 }
 
-func TestReportNamesSlowHash(t *testing.T) {
-	t.Parallel()
-	for property, want := range map[string]string{"password": "hash           slow", "name": "!hash  "} {
-		spec := `openapi: 3.0.3
-info: {title: Shop, version: "1"}
-paths:
-  /users:
-    post:
-      operationId: signUp
-      requestBody: {content: {application/json: {schema: {properties: {` + property + `: {type: string}}}}}}
-      responses: {"204": {description: ok}}
-`
-		checkFragments(t, reportOn(spec, "--also=signUp").stdout, "signUp: POST /users", want)
-	}
-}
-
 func TestDiffNamesSealedOperations(t *testing.T) {
 	t.Parallel()
 	const (

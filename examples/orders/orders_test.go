@@ -202,14 +202,16 @@ func TestWriteOnlyIsNotStored(t *testing.T) {
 		"generated": func(g *runtime.Guard) http.Handler { return api.Handler(new(shop).functions(), g) },
 		"own":       func(g *runtime.Guard) http.Handler { return runtime.Middleware(g, api.Operations)(ownHandler) },
 	} {
-		guard, records := start(t)
-		play(t, handler(guard), step{headers: headers{api.KeyHeader: uuidKey, "Authorization": ""}, want: "201"})
-		record, err := records.Load(t.Context(), uuidKey)
-		if err != nil {
-			t.Fatal(err)
+		guard, _ := start(t)
+		var replay *httptest.ResponseRecorder
+		for range 2 {
+			r := httptest.NewRequest(http.MethodPost, "/orders", strings.NewReader(`{"item":"tea","door-code":"4711"}`))
+			r.Header = http.Header{api.KeyHeader: {uuidKey}, "Content-Type": {"application/json"}, "X-Shop": {"north"}}
+			replay = httptest.NewRecorder()
+			handler(guard).ServeHTTP(replay, r)
 		}
-		if body := string(record.Outcome.Payload); !strings.Contains(body, "tea") || strings.Contains(body, "4711") {
-			t.Errorf("%s handler: the record has %s", name, body)
+		if body := replay.Body.String(); replay.Header().Get("Idempotency-Replayed") == "" || !strings.Contains(body, "tea") || strings.Contains(body, "4711") {
+			t.Errorf("%s handler: the replay has %s", name, body)
 		}
 	}
 }

@@ -2,15 +2,12 @@ package plan
 
 import (
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/internal/wire/secretname"
 )
-
-// passwordName matches names, reduced to lowercase letters, of secrets that people choose.
-var passwordName = regexp.MustCompile(`(password|passwd|passphrase|passcode)s?$`)
 
 // setRequestSecrets sets op.Passwords and op.RequestTokens from the parameters and the request body.
 func (b *builder) setRequestSecrets(op *Operation) {
@@ -20,7 +17,7 @@ func (b *builder) setRequestSecrets(op *Operation) {
 	visit = func(name string, schema *document.Node) {
 		target := b.read.Resolve(schema)
 		mayBeNumber := !strings.HasSuffix(lettersOf(name), "s") // unlike a count of passwords
-		isPassword := passwordName.MatchString(lettersOf(name)) && !b.index.isPlain(schema, mayBeNumber, maxDepth)
+		isPassword := secretname.IsPassword(name) && !b.index.isPlain(schema, mayBeNumber, maxDepth)
 		if isPassword || schema.Get("format").Str() == "password" || target.Get("format").Str() == "password" {
 			passwords[name] = true
 		} else if b.index.isSecretProperty(nil, name, schema) {

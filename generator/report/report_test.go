@@ -71,7 +71,7 @@ createOrder: POST /orders
                  before a replay
   stored         201, 409
   secrets        /token
-  sealed         a response with these secrets is encrypted; set Config.SealKey
+  sealed         every record is encrypted; set Config.SealKey
 
 logIn: POST /login
   key            added by also
@@ -81,6 +81,7 @@ logIn: POST /login
   permissions    no GET up the path loads a single object, so only your middleware and Config.Authorize check them
                  before a replay
   stored         200
+  sealed         every record is encrypted; set Config.SealKey
 
 Operations without a key: 1
   listOrders: GET /orders (ignores the declared key)

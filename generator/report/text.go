@@ -66,12 +66,11 @@ func writeKeyed(text *strings.Builder, op Operation, routes *plan.Index) {
 	if op.StateUnknown {
 		rejection = `gets "state unknown" instead of a 4xx if the request was applied`
 	}
-	hash := ""
-	if op.hasPassword {
-		hash = "slow, because the request declares a password; rate-limit it ahead of the guard"
-	}
 	sealed := ""
-	if op.Sealed {
+	switch {
+	case op.isOtherAPI || op.hasPassword:
+		sealed = "every record is encrypted; set Config.SealKey"
+	case op.Sealed:
 		sealed = "a response with these secrets is encrypted; set Config.SealKey"
 		if op.Rule != nil && op.Rule.LoadID != "" {
 			sealed += ", unless " + op.Rule.LoadID + " returns the same object and new secrets"
@@ -90,7 +89,6 @@ func writeKeyed(text *strings.Builder, op Operation, routes *plan.Index) {
 		{"released", strings.Join(op.ReleasedStatuses, ", ")},
 		{"secrets", strings.Join(op.SecretFields, ", ")},
 		{"sealed", sealed},
-		{"hash", hash},
 		{"must repeat", strings.Join(op.ComparedHeaders, ", ")},
 	} {
 		if line[1] != "" {

@@ -34,7 +34,10 @@ type Store struct {
 	byExpiry   expiryHeap
 }
 
-var _ store.Store = (*Store)(nil)
+var (
+	_ store.Store    = (*Store)(nil)
+	_ store.Volatile = (*Store)(nil)
+)
 
 // entry is a record plus the store's bookkeeping.
 type entry struct {
@@ -91,6 +94,9 @@ func (s *Store) Len() int {
 	defer s.mu.Unlock()
 	return len(s.entries)
 }
+
+// IsVolatile implements store.Volatile. It always returns true.
+func (s *Store) IsVolatile() bool { return true }
 
 // Close deletes all records. Later calls return store.ErrClosed.
 func (s *Store) Close() error {

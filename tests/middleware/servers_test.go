@@ -52,6 +52,7 @@ var routers = map[string]router{
 
 func newGuard(t *testing.T, cfg runtime.Config) *runtime.Guard {
 	t.Helper()
+	cfg.SealKey = make([]byte, 32)
 	guard, closeGuard, err := sqlguard.Open(t.Context(), "sqlite:"+filepath.Join(t.TempDir(), "keys.db")+"?_pragma=synchronous(OFF)", cfg)
 	if err != nil {
 		t.Fatal(err)

@@ -210,6 +210,7 @@ func newSQLGuard(t *testing.T, config runtime.Config) *runtime.Guard {
 
 func newSQLGuardAndStore(t *testing.T, config runtime.Config) (*runtime.Guard, *sqlstore.Store) {
 	t.Helper()
+	config.SealKey = make([]byte, 32)
 	db, err := sqlstore.OpenDB(t.Context(), "sqlite:"+t.TempDir()+"/db?_pragma=synchronous(off)", sqlstore.Options{})
 	if err != nil {
 		t.Fatal(err)

@@ -74,7 +74,9 @@ var (
 		"apikey", "privatekey", "secretkey", "sessionkey", "sharedkey", "signingkey", "authcode", "authorizationcode",
 		"recoverycode", "backupcode", "connectionstring",
 	}
-	cursorWords = []string{"pagetoken", "nexttoken", "continuationtoken", "synctoken"}
+	cursorWords = []string{
+		"pagetoken", "nexttoken", "continuationtoken", "synctoken", "paginationtoken", "pagingtoken", "cursortoken", "consistencytoken",
+	}
 )
 
 // IsProperty reports whether a property is named like a secret, or like a list of them. It is stricter
@@ -96,6 +98,12 @@ func IsProperty(name []byte) bool {
 	letters = bytes.TrimSuffix(letters, []byte("s"))
 	return slices.ContainsFunc(propertyWords, hasSuffix)
 }
+
+// passwordName matches the names of secrets that people choose.
+var passwordName = regexp.MustCompile(`(?i)(pass[-_ ]?(word|wd|phrase|code)s?|pwd|^pass|(user|new|old)[-_]?pass)[^a-z]*$`)
+
+// IsPassword reports whether a parameter or property is named like a password, or a list of them.
+func IsPassword(name string) bool { return passwordName.MatchString(name) }
 
 // settingPrefixes are the first segments of Iceberg and Hadoop settings, and settingSuffixes are
 // the secret-like endings of other dotted names. hasSettingAffix needs plain ASCII words.
@@ -154,6 +162,11 @@ var (
 func InURL(value string) bool {
 	return strings.ContainsAny(value, "@=") && (urlPassword.MatchString(value) ||
 		slices.ContainsFunc(urlParameter.FindAllStringSubmatch(value, -1), func(match []string) bool { return Matches(match[1]) }))
+}
+
+// HasURLWithPassword reports whether text contains a URL with a password before its host.
+func HasURLWithPassword(text []byte) bool {
+	return bytes.IndexByte(text, '@') >= 0 && urlPassword.Match(text)
 }
 
 // signatureName matches the parameters that sign a URL for S3, Google Cloud Storage, Azure and

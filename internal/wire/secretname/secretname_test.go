@@ -11,8 +11,6 @@ import (
 	"github.com/onceberg/onceberg/internal/wire/secretname"
 )
 
-// The files list the storage and login properties of iceberg-go 0.7.0, and of Iceberg's Java, Python and
-// Rust libraries of August 2026. If a property is a prefix, the list has it with the suffix "name".
 func TestIsProperty(t *testing.T) {
 	t.Parallel()
 	for name, want := range map[string]bool{
@@ -26,6 +24,20 @@ func TestIsProperty(t *testing.T) {
 	}
 }
 
+func TestIsPassword(t *testing.T) {
+	t.Parallel()
+	for name, want := range map[string]bool{
+		"password": true, "new_pass_word2": true, "pass": true, "userPwd": true, "passcodes": true,
+		"bypass": false, "boarding_pass": false, "password_hint": false,
+	} {
+		if got := secretname.IsPassword(name); got != want {
+			t.Errorf("IsPassword(%q) = %t, want %t", name, got, want)
+		}
+	}
+}
+
+// The files list the storage and login properties of iceberg-go 0.7.0, and of Iceberg's Java, Python and
+// Rust libraries of August 2026. If a property is a prefix, the list has it with the suffix "name".
 func TestIcebergProperties(t *testing.T) {
 	t.Parallel()
 	for file, want := range map[string]bool{

@@ -4,7 +4,6 @@
 package binding
 
 import (
-	"cmp"
 	"crypto/pbkdf2"
 	"crypto/sha256"
 	"fmt"
@@ -29,9 +28,12 @@ const (
 	// For a multipart form, the version is followed by a second hash that ignores the boundary.
 	// The first hash still covers the bytes, because some stored records have only that one.
 	formPrefix = " form="
-	// A request with secrets has one of these before its version; see Request.Conceal.
-	slowPrefix     = "pbkdf2-"
-	saltedPrefix   = "salted-"
+	// A concealed binding has a scheme and a hyphen before its version; see Request.Conceal.
+	keyedScheme = "hmac."
+	// SaltedScheme hides a long random value without a secret.
+	SaltedScheme = "salted"
+	// Only records of format 8 have slowScheme.
+	slowScheme     = "pbkdf2"
 	slowIterations = 600_000
 )
 
@@ -46,14 +48,19 @@ type Request struct {
 	// Selectors are the headers and cookies included in the hash. Credentials are the fields of the
 	// spec's security schemes, which are excluded because a retry may carry a new token.
 	Selectors, Credentials []httpmsg.Field
+	Secret                 Secret
+}
+
+func (r *Request) version() string {
+	if len(r.Selectors) > 0 || slices.ContainsFunc(r.Credentials, func(f httpmsg.Field) bool { return f.In == "query" }) {
+		return hashVersionWithFields
+	}
+	return hashVersion
 }
 
 // Binding returns the hashes that identify the request and its principal.
 func (r *Request) Binding() store.Binding {
-	version := hashVersion
-	if len(r.Selectors) > 0 || slices.ContainsFunc(r.Credentials, func(f httpmsg.Field) bool { return f.In == "query" }) {
-		version = hashVersionWithFields
-	}
+	version := r.version()
 	request := r.hash(version, r.Body)
 	if parts := hashParts(r.HTTP.Header.Get("Content-Type"), r.Body); parts != nil {
 		version += formPrefix + r.hash(version, parts).String()
@@ -65,37 +72,56 @@ func (r *Request) Binding() store.Binding {
 	}
 }
 
-// Conceal converts the result of Binding for a request that may contain a secret. The new binding has
-// no readable path. Its only hash is PBKDF2 of the path and the request's hash (a form's second one),
-// salted with the record's key. isSlow makes guessing expensive, as a password requires.
-func (r *Request) Conceal(plain store.Binding, key string, isSlow bool) (store.Binding, error) {
-	prefix, iterations := saltedPrefix, 1
-	if isSlow {
-		prefix, iterations = slowPrefix, slowIterations
-	}
-	version, form := versionOf(plain)
-	text := cmp.Or(form, plain.Request.String()) + normalizePath(FullPath(r.HTTP))
-	sum, err := pbkdf2.Key(sha256.New, text, []byte(key), iterations, sha256.Size)
-	if err != nil {
-		return store.Binding{}, fmt.Errorf("hash the request: %w", err)
-	}
-	operation := r.OperationID + " -" + versionPrefix + prefix + version
-	return store.Binding{Operation: operation, Principal: plain.Principal, Request: store.Hash(sum)}, nil
+// Conceal is like Binding, but the result has no readable path, and its only hash is keyed or salted.
+// scheme is SaltedScheme or the result of r.Secret.Scheme.
+func (r *Request) Conceal(scheme string) (store.Binding, error) {
+	version := r.version()
+	request, err := r.concealedHash(scheme, version)
+	operation := r.OperationID + " -" + versionPrefix + scheme + "-" + version
+	return store.Binding{Operation: operation, Principal: sha256.Sum256([]byte(r.Principal)), Request: request}, err
 }
 
-func isConcealed(version string) bool {
-	return strings.HasPrefix(version, slowPrefix) || strings.HasPrefix(version, saltedPrefix)
+// concealedHash hashes the path and the request's hash, which for a form is its second one.
+func (r *Request) concealedHash(scheme, version string) (hash store.Hash, err error) {
+	body := r.Body
+	if parts := hashParts(r.HTTP.Header.Get("Content-Type"), body); parts != nil {
+		body = parts
+	}
+	text := r.hash(version, body).String() + normalizePath(FullPath(r.HTTP))
+	if strings.HasPrefix(scheme, keyedScheme) {
+		return r.Secret.Sum("request", text), nil
+	}
+	iterations, isKnown := map[string]int{SaltedScheme: 1, slowScheme: slowIterations}[scheme]
+	if !isKnown {
+		return hash, fmt.Errorf("unknown request hash scheme %q", scheme)
+	}
+	sum, err := pbkdf2.Key(sha256.New, text, []byte(r.Secret.Key), iterations, sha256.Size)
+	copy(hash[:], sum)
+	return hash, err
 }
+
+func isConcealed(version string) bool { return strings.Contains(version, "-") }
 
 // Matches reports whether stored describes this request, whose binding is own. It doesn't compare
-// principals. It returns an error if stored has an unknown hash version.
+// principals. It returns ErrOtherSecret if it can't tell, or another error if stored has an unknown
+// hash version.
 func (r *Request) Matches(own, stored store.Binding) (bool, error) {
 	version, _ := versionOf(stored)
 	if ownVersion, _ := versionOf(own); isConcealed(ownVersion) {
 		if version == ownVersion || stored.Request == own.Request {
 			return stored.Request == own.Request, nil
 		}
-		own = r.Binding() // the record may predate the secret's declaration
+		own = r.Binding() // the record may be from an earlier release or spec
+	}
+	scheme, version, hasScheme := strings.Cut(version, "-")
+	switch {
+	case hasScheme && !HasSameOperation(stored, r.OperationID):
+		return false, nil
+	case strings.HasPrefix(scheme, keyedScheme) && scheme != r.Secret.Scheme():
+		return false, ErrOtherSecret
+	case version == hashVersion || version == r.version():
+		hash, err := r.concealedHash(scheme, version)
+		return err == nil && hash == stored.Request, err
 	}
 	return r.matchesPlain(own, stored)
 }

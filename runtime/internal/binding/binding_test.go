@@ -1,6 +1,7 @@
 package binding_test
 
 import (
+	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
@@ -101,6 +102,10 @@ func TestMatchesWithoutStoredOperation(t *testing.T) {
 	}
 }
 
+func hasSameTenant(stored string, r *http.Request) bool {
+	return binding.Secret{}.HasSameTenant(store.Binding{Operation: stored}, r)
+}
+
 func TestKeyIsBoundToTenant(t *testing.T) {
 	r := newRequest(tables, "").HTTP
 	unbound := binding.Tenant(r, nil)
@@ -113,7 +118,7 @@ func TestKeyIsBoundToTenant(t *testing.T) {
 		stored string
 		want   bool
 	}{{unbound, true}, {own, true}, {withoutHeader, false}, {other, false}} {
-		if got := binding.HasSameTenant("createTable / hash=2"+c.stored, r); got != c.want {
+		if got := hasSameTenant("createTable / hash=2"+c.stored, r); got != c.want {
 			t.Errorf("HasSameTenant(%q) = %v, want %v", c.stored, got, c.want)
 		}
 	}
@@ -126,7 +131,7 @@ func TestHostDigestSuitsEarlierReleases(t *testing.T) {
 	if got := binding.Tenant(r, []string{"Host"}); !strings.HasPrefix(got, earlier+"&Host=") {
 		t.Errorf("Tenant() = %q, want %q and a second digest", got, earlier)
 	}
-	if !binding.HasSameTenant(earlier, r) {
+	if !hasSameTenant(earlier, r) {
 		t.Error("HasSameTenant() = false for an earlier release's record")
 	}
 
@@ -134,25 +139,25 @@ func TestHostDigestSuitsEarlierReleases(t *testing.T) {
 	r.Header.Set("Host", "tenant.example")
 	stored := binding.Tenant(r, []string{"Host"})
 	r.Host = "other-node"
-	if !binding.HasSameTenant(stored, r) {
+	if !hasSameTenant(stored, r) {
 		t.Error("HasSameTenant() = false for the same Host header on another node")
 	}
 }
 
-func TestSlowHashOfMultipartForm(t *testing.T) {
-	slow := func(boundary, password string) store.Binding {
+func TestKeyedHashOfMultipartForm(t *testing.T) {
+	keyed := func(boundary, password string) store.Binding {
 		r := binding.Request{HTTP: httptest.NewRequest("POST", "/users", nil), OperationID: "signUp"}
 		r.HTTP.Header.Set("Content-Type", "multipart/form-data; boundary="+boundary)
 		const header = "\r\nContent-Disposition: form-data; name=password\r\n\r\n"
 		r.Body = []byte("--" + boundary + header + password + "\r\n--" + boundary + "--")
-		bound, err := r.Conceal(r.Binding(), "key", true)
+		bound, err := r.Conceal(r.Secret.Scheme())
 		if err != nil {
 			t.Fatal(err)
 		}
 		return bound
 	}
-	first := slow("a", "tea")
-	if slow("b", "tea") != first || slow("a", "coffee") == first {
+	first := keyed("a", "tea")
+	if keyed("b", "tea") != first || keyed("a", "coffee") == first {
 		t.Error("the hash must depend on the password, but not on the boundary")
 	}
 }

@@ -1,9 +1,10 @@
-// Package outcome converts responses to and from store.Outcome. An outcome contains only the
-// headers that a replay needs, a body without secrets or one encrypted by a [Seal], and a [Note]
-// about the first attempt. Start with [Policy].
+// Package outcome converts responses to and from store.Outcome. A readable outcome contains only the
+// headers that a replay needs, a body without secrets, and a [Note] about the first attempt. Any
+// other is encrypted by [Seal]. Start with [Policy].
 package outcome
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"net/http"
@@ -34,12 +35,15 @@ func NormalizeHeader(header http.Header) {
 	}
 }
 
-// RemoveDefaults removes Content-Type, ETag and Location from a replay's header if o's differ.
-// Values that middleware set ahead of the handler may not describe the stored response.
+// RemoveDefaults removes Content-Type, ETag and Location from a replay's header if o's differ, and
+// likewise the other headers of a whole outcome. Values that middleware set ahead of the handler may
+// not describe the stored response.
 func RemoveDefaults(header http.Header, o *store.Outcome) {
 	NormalizeHeader(header)
-	for _, name := range replayedHeaders {
-		if stored := o.Header[name]; stored != nil && !slices.Equal(stored, header[name]) {
+	isWhole := NoteOf(o).IsWhole
+	for name, stored := range o.Header {
+		replaces := slices.Contains(replayedHeaders, name) || (isWhole && name != "Set-Cookie")
+		if replaces && stored != nil && !slices.Equal(stored, header[name]) {
 			delete(header, name)
 		}
 	}
@@ -52,10 +56,8 @@ type Policy struct {
 	Headers []string
 	// SecretHeaders lists the declared headers that are stored only in a sealed response.
 	SecretHeaders []string
-	// Secrets lists the parts of a success body that the spec declares secret.
+	// Secrets lists the parts of a body that the spec declares secret.
 	Secrets []Secret
-	// ErrorSecrets lists those that only an error body declares.
-	ErrorSecrets []Secret
 	// StoredFields names fields and headers to store even if they look like secrets. It doesn't
 	// override Secrets.
 	StoredFields []string
@@ -68,11 +70,7 @@ func (p *Policy) New(status int, header http.Header) *store.Outcome {
 	o := &store.Outcome{Status: status, Header: http.Header{}, Kind: store.KindOmitted}
 	for name, values := range header {
 		isReplayed := slices.Contains(replayedHeaders, name) || slices.Contains(p.Headers, http.CanonicalHeaderKey(name))
-		if !isReplayed {
-			continue
-		}
-		isSigned := func(value string) bool { return secretname.HasSignedURL([]byte(value)) }
-		if !slices.ContainsFunc(values, isSigned) || p.isStoredField(name) {
+		if isReplayed && (!slices.ContainsFunc(values, isSigned) || p.isStoredField(name)) {
 			o.Header[name] = slices.Clone(values)
 		}
 	}
@@ -81,10 +79,31 @@ func (p *Policy) New(status int, header http.Header) *store.Outcome {
 	return o
 }
 
+func isSigned(value string) bool { return secretname.HasSignedURL([]byte(value)) }
+
 // SecretsIn returns the secrets that the spec declares, plus any others found in body.
-func (p *Policy) SecretsIn(body []byte) []Secret {
+func (p *Policy) SecretsIn(body []byte) []Secret { return p.secretsIn(body, false) }
+
+// HasErrorSecret reports whether the body of an error has a secret field.
+func (p *Policy) HasErrorSecret(body []byte) bool {
+	secrets := p.secretsIn(body, true)
+	if len(secrets) == 0 {
+		return false
+	}
+	if safe, isJSON := RemoveSecrets(body, secrets); isJSON {
+		return !slices.Equal(safe, body)
+	}
+	// Routers and middleware send their errors as text, so look for a field of a form or XML.
+	return slices.ContainsFunc(p.Secrets, func(s Secret) bool {
+		path := s.Path()
+		name := path[len(path)-1]
+		return bytes.Contains(body, []byte(name+"=")) || bytes.Contains(body, []byte(name+">"))
+	})
+}
+
+func (p *Policy) secretsIn(body []byte, isError bool) []Secret {
 	isStored := func(s Secret) bool { return slices.ContainsFunc(s.Path(), p.isStoredField) }
-	return slices.Concat(p.Secrets, slices.DeleteFunc(undeclaredSecrets(body, p.IsIceberg), isStored))
+	return slices.Concat(p.Secrets, slices.DeleteFunc(undeclaredSecrets(body, p.IsIceberg, isError), isStored))
 }
 
 func (p *Policy) isStoredField(name string) bool {
@@ -152,8 +171,8 @@ func decompress(compressed []byte) ([]byte, error) {
 	return d.DecodeAll(compressed, nil)
 }
 
-// HasData reports whether a stored response is a success with a body.
+// HasData reports whether a stored response is a success with a body or a secret.
 func HasData(o *store.Outcome) bool {
-	hasBody := len(o.Payload) > 0 || o.Kind == store.KindOmitted
+	hasBody := len(o.Payload) > 0 || o.Kind == store.KindOmitted || NoteOf(o).NeedsProof
 	return httpmsg.IsSuccess(o.Status) && hasBody
 }

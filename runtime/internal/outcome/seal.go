@@ -9,115 +9,71 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
+	"net/url"
 	"slices"
-	"strings"
+	"strconv"
 
+	"github.com/onceberg/onceberg/runtime/internal/binding"
 	"github.com/onceberg/onceberg/store"
 )
 
-// Errors from [Seal.Open].
-var (
-	ErrOtherSecret = errors.New("it was sealed with another key")
-	ErrOtherTokens = errors.New("it was sealed for other credentials, or is damaged")
-)
+// ErrOtherTokens means that a response is only for a retry with the first request's tokens.
+var ErrOtherTokens = errors.New("it was sealed for other credentials")
 
-// Seal encrypts a response for one record. Stored records depend on its format: four bytes that
-// identify Secret, then AES-256-GCM over the secret headers as JSON, a newline and the body.
-type Seal struct {
-	// Secret is Config.SealKey.
-	Secret []byte
-	// Key, Operation and Principal identify the record. Together with its status and its note, they
-	// go into the encryption key, so a payload doesn't open in another record or for another caller.
-	Key, Operation string
-	Principal      store.Hash
-	// Tokens are the request's credentials. They also go into the key, so that the record needs no
-	// hash of them.
-	Tokens []string
+// Seal returns an outcome in which only o's status is readable. Stored records depend on its format:
+// AES-256-GCM over three lines, which are the kind, the header as a URL query, and the payload.
+func Seal(o *store.Outcome, secret binding.Secret) *store.Outcome {
+	plain := slices.Concat([]byte(string(o.Kind)+"\n"+url.Values(o.Header).Encode()+"\n"), o.Payload)
+	sealed := &store.Outcome{Status: o.Status, Header: http.Header{}, Kind: store.KindSealed}
+	sealed.Payload = newCipher(secret.Sum("outcome", strconv.Itoa(o.Status))).Seal(nil, nil, plain, nil)
+	Note{IsWhole: true}.AddTo(sealed)
+	return sealed
 }
 
-// Close encrypts header and body into o's payload, and adds note to o.
-func (s Seal) Close(o *store.Outcome, note Note, header http.Header, body []byte) error {
-	note.AddTo(o)
-	id, aead, err := s.cipherFor(o)
-	if err != nil {
-		return err
+// Open reverses Seal. It returns any other outcome, including nil, unchanged.
+func Open(o *store.Outcome, secret binding.Secret) (*store.Outcome, error) {
+	if o == nil || o.Kind != store.KindSealed || !NoteOf(o).IsWhole {
+		return o, nil
 	}
-	text, _ := json.Marshal(header) // it has only strings
-	o.Kind = store.KindSealed
-	o.Payload = aead.Seal(id, nil, slices.Concat(text, []byte("\n"), body), nil)
-	return nil
+	plain, err := newCipher(secret.Sum("outcome", strconv.Itoa(o.Status))).Open(nil, nil, o.Payload, nil)
+	if err != nil {
+		return nil, fmt.Errorf("%w, or is damaged", binding.ErrOtherSecret)
+	}
+	kind, plain, _ := bytes.Cut(plain, []byte("\n"))
+	query, payload, _ := bytes.Cut(plain, []byte("\n"))
+	header, err := url.ParseQuery(string(query))
+	return &store.Outcome{Status: o.Status, Header: http.Header(header), Kind: store.Kind(kind), Payload: payload}, err
 }
 
-// Open returns what Close stored in o.
-func (s Seal) Open(o *store.Outcome) (header http.Header, body []byte, err error) {
-	id, aead, err := s.cipherFor(o)
-	if err != nil {
-		return nil, nil, err
-	}
+func newCipher(key [32]byte) cipher.AEAD {
+	block, _ := aes.NewCipher(key[:])              // it fails only for another length,
+	aead, _ := cipher.NewGCMWithRandomNonce(block) // and this for another cipher
+	return aead
+}
+
+// OpenFormat8 is Open for a response that was sealed in format 8. Its payload is four bytes that
+// identify the SealKey, then the encrypted secret headers as JSON, a newline and the body.
+func OpenFormat8(o *store.Outcome, s binding.Secret, operation string, principal store.Hash, tokens []string) (*store.Outcome, error) {
+	id, errID := hkdf.Key(sha256.New, s.SealKey, nil, "onceberg seal id "+s.Key, 4)
+	record := fmt.Sprintf("onceberg seal 1 %x %x %s %d %x %x", s.Key, operation, principal, o.Status, o.Header.Get(NoteHeader), tokens)
+	key, errKey := hkdf.Key(sha256.New, s.SealKey, nil, record, 32)
 	sealed, hasSameSecret := bytes.CutPrefix(o.Payload, id)
-	if !hasSameSecret {
-		return nil, nil, ErrOtherSecret
+	if !hasSameSecret || errID != nil || errKey != nil {
+		return nil, errors.Join(binding.ErrOtherSecret, errID, errKey)
 	}
-	plain, err := aead.Open(nil, nil, sealed, nil)
+	plain, err := newCipher([32]byte(key)).Open(nil, nil, sealed, nil)
 	if err != nil {
-		return nil, nil, ErrOtherTokens
+		return nil, ErrOtherTokens
 	}
+	opened := &store.Outcome{Status: o.Status, Header: http.Header{}}
 	text, body, _ := bytes.Cut(plain, []byte("\n"))
+	var header http.Header
 	err = json.Unmarshal(text, &header)
-	return header, body, err
-}
-
-func (s Seal) cipherFor(o *store.Outcome) (secretID []byte, aead cipher.AEAD, err error) {
-	secretID, errID := hkdf.Key(sha256.New, s.Secret, nil, "onceberg seal id "+s.Key, 4)
-	record := fmt.Sprintf("onceberg seal 1 %x %x %s %d %x %x", s.Key, s.Operation, s.Principal, o.Status, o.Header.Get(NoteHeader), s.Tokens)
-	key, errKey := hkdf.Key(sha256.New, s.Secret, nil, record, 32)
-	block, errBlock := aes.NewCipher(key)
-	if err := errors.Join(errID, errKey, errBlock); err != nil {
-		return nil, nil, fmt.Errorf("derive the record's key: %w", err)
-	}
-	aead, err = cipher.NewGCMWithRandomNonce(block)
-	return secretID, aead, err
-}
-
-// Withheld returns the cookies and declared headers of a response that New left out of o. It skips
-// the values in preset, which middleware set ahead of the guard and will set again for a replay.
-// If the response only deletes cookies, it adds those to o, because they hold no secret.
-func (p *Policy) Withheld(o *store.Outcome, header, preset http.Header) (withheld http.Header) {
-	for name, values := range header {
-		canonical := http.CanonicalHeaderKey(name)
-		isDeclared := slices.Contains(p.Headers, canonical) || slices.Contains(p.SecretHeaders, canonical)
-		isWanted := isDeclared || slices.Contains(replayedHeaders, name) || canonical == "Set-Cookie"
-		if !isWanted || o.Header[name] != nil || canonical == "Content-Encoding" || canonical == "Content-Length" {
-			continue
-		}
-		values = slices.DeleteFunc(slices.Clone(values), func(value string) bool { return slices.Contains(preset[name], value) })
-		switch {
-		case len(values) == 0:
-		case canonical == "Set-Cookie" && !slices.ContainsFunc(values, setsValue): // never split them, because order matters
-			o.Header[canonical] = append(o.Header[canonical], values...)
-		case withheld == nil:
-			withheld = http.Header{canonical: values}
-		default:
-			withheld[canonical] = append(withheld[canonical], values...)
-		}
-	}
-	return withheld
-}
-
-func setsValue(setCookie string) bool {
-	cookie, err := http.ParseSetCookie(setCookie)
-	return err != nil || cookie.Value != ""
-}
-
-// HasErrorSecret reports whether the body of an error contains a secret field.
-func (p *Policy) HasErrorSecret(header http.Header, body []byte) bool {
-	if secrets := slices.Concat(p.SecretsIn(body), p.ErrorSecrets); len(secrets) > 0 {
-		if safe, isJSON := RemoveSecrets(body, secrets); isJSON {
-			return !slices.Equal(safe, body)
-		}
-	}
-	// The guard can't search a form or XML. Routers and middleware send their errors as text.
-	isText := strings.HasPrefix(header.Get("Content-Type"), "text/plain") || strings.HasPrefix(header.Get("Content-Type"), "text/html")
-	return len(p.ErrorSecrets) > 0 && len(body) > 0 && !isText
+	maps.Copy(opened.Header, o.Header)
+	maps.Copy(opened.Header, header)
+	Note{IsWhole: true}.AddTo(opened)
+	SetBody(opened, body)
+	return opened, err
 }

@@ -43,7 +43,7 @@ func TestRemoveSecrets(t *testing.T) {
 }
 
 func TestPolicySelectsSecretFields(t *testing.T) {
-	const body = `{"a/b":["plain","` + signedURL + `"],"s3.secret-access-key":"x","config":{"token":"x","region":"r"},"storage-credentials":[{}]}`
+	const body = `{"a/b":["plain","` + signedURL + `"],"s3.secret-access-key":"x","config":{"token":"01234567","region":"r"},"storage-credentials":[{}]}`
 	for want, policy := range map[string]outcome.Policy{
 		"/a~1b/1 /s3.secret-access-key /config/token":                      {},
 		"/a~1b/1 /s3.secret-access-key /config/token /storage-credentials": {IsIceberg: true},

@@ -18,12 +18,12 @@ import (
 // undeclaredSecrets returns the signed URLs in a body, and settings with names like
 // s3.secret-access-key. If isIceberg is true, it also returns the secrets in the fields that
 // Iceberg uses for settings and credentials, whose names mean other things in other APIs.
-func undeclaredSecrets(body []byte, isIceberg bool) []Secret {
+func undeclaredSecrets(body []byte, isIceberg, isError bool) []Secret {
 	// Plain text and XML have no field to remove, so the whole body is secret.
 	if bytes.ContainsAny(body, "?%") && !json.Valid(body) && secretname.HasSignedURL(body) {
 		return []Secret{{Pointer: ""}}
 	}
-	s := secretScan{json: jsonread.NewLenient(body), isIceberg: isIceberg}
+	s := secretScan{json: jsonread.NewLenient(body), isIceberg: isIceberg, isError: isError}
 	for s.json.Peek() != 0 { // the body may be newline-delimited JSON
 		s.value()
 	}
@@ -34,6 +34,7 @@ func undeclaredSecrets(body []byte, isIceberg bool) []Secret {
 type secretScan struct {
 	json      jsonread.Reader
 	isIceberg bool
+	isError   bool
 	path      [][]byte // the names and indexes that lead to the current value
 	found     []Secret
 }
@@ -92,7 +93,7 @@ func (s *secretScan) isSecret(name []byte, isSetting bool) bool {
 	}
 
 	if !s.isIceberg {
-		return slices.ContainsFunc(s.path, isConfig) && isSecretInConfig(name, next)
+		return s.isSecretOfOtherAPI(name, next)
 	}
 	if isText && len(s.path) == 1 && string(name) == "config" { // can't be split into settings
 		return true
@@ -100,27 +101,46 @@ func (s *secretScan) isSecret(name []byte, isSetting bool) bool {
 	return IsCredentialsName(string(name)) && !slices.Contains([]string{"null", "true", "false", "[]", "{}"}, string(next.Value()))
 }
 
-// isConfig reports whether a field is likely to hold settings that its spec doesn't list.
-func isConfig(name []byte) bool {
-	return bytes.EqualFold(name, []byte("config")) || bytes.EqualFold(name, []byte("configs"))
+// Shorter values are rarely secrets, or rarely tokens.
+const minSecretLength, minTokenLength = 8, 16
+
+// isSecretOfOtherAPI reports whether a string, or one in a list, looks like a secret.
+func (s *secretScan) isSecretOfOtherAPI(name []byte, value jsonread.Reader) bool {
+	if value.Peek() != '[' {
+		return value.Peek() == '"' && s.isSecretText(name, value.Text())
+	}
+	for more := value.Open(']'); more && value.Peek() == '"'; more = value.More(']') {
+		if s.isSecretText(name, value.Text()) {
+			return true
+		}
+	}
+	return false
 }
 
-// plainSetting matches the names of settings that only concern a secret, or a language model's tokens.
-var plainSetting = regexp.MustCompile(`(?i)(timeout|ttl|policy|type|mode|name|length|limit|count|enabled|` +
-	`tokeni[sz]er|max\w*tokens|(bos|eos|pad)_token)$`)
+var (
+	wordText   = regexp.MustCompile(`^([a-z_.-]+|[A-Z_.-]+)$`)
+	maskedText = regexp.MustCompile(`(?i)\*{4}|•{4}|^\W?redacted\W?$`)
+)
 
-// isSecretInConfig reports whether a value within another API's config looks like a secret.
-func isSecretInConfig(name []byte, value jsonread.Reader) bool {
-	kind := value.Peek()
-	if kind != '"' && kind != '{' && kind != '[' {
-		return false
+// isSecretText reports whether text is a URL with a password, or is named like a secret. It spares a
+// masked value, an enum such as {"token": "ethereum"}, and an error's {"password": "is too short"}.
+func (s *secretScan) isSecretText(name, text []byte) bool {
+	if len(text) < minSecretLength || (!secretname.IsProperty(name) && !s.isSettingOfConfig(name, text)) {
+		return secretname.HasURLWithPassword(text) && !maskedText.Match(text)
 	}
-	isNamed := secretname.Matches(string(name)) && !plainSetting.Match(name)
-	if isNamed || kind != '"' {
-		return isNamed
+	mayBeEnum := s.isError || (len(text) < minTokenLength && bytes.Contains(bytes.ToLower(name), []byte("token")))
+	isMessage := s.isError && bytes.Contains(text, []byte(" ")) && !secretname.HasURLWithPassword(text)
+	return !isMessage && !maskedText.Match(text) && (!mayBeEnum || !wordText.Match(text))
+}
+
+// isSettingOfConfig reports whether a long value within a config has one of the many names that
+// settings have for a secret, such as authorization.
+func (s *secretScan) isSettingOfConfig(name, text []byte) bool {
+	isConfig := func(parent []byte) bool {
+		return bytes.EqualFold(bytes.TrimSuffix(parent, []byte("s")), []byte("config"))
 	}
-	text := string(value.Text())
-	return secretname.InURL(text) || (isConfig(name) && secretname.Matches(text)) // a whole file of settings
+	return len(text) >= minTokenLength && slices.ContainsFunc(s.path, isConfig) && secretname.Matches(string(name)) &&
+		!bytes.HasSuffix(bytes.ToLower(name), []byte("name")) && !wordText.Match(text)
 }
 
 // add records the current value as a secret.

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"reflect"
 	"strings"
 
 	"github.com/onceberg/onceberg/runtime"
@@ -18,7 +19,11 @@ import (
 
 func main() {
 	ctx := runtime.WithPrincipal(context.Background(), "ann")
-	guard, closeGuard, err := sqlguard.Open(ctx, os.Args[1], runtime.Config{})
+	var config runtime.Config
+	if key := reflect.ValueOf(&config).Elem().FieldByName("SealKey"); key.IsValid() { // release 0.22 has none
+		key.SetBytes(make([]byte, 32))
+	}
+	guard, closeGuard, err := sqlguard.Open(ctx, os.Args[1], config)
 	if err != nil {
 		panic(err)
 	}
