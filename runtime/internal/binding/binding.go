@@ -62,7 +62,7 @@ func (r *Request) version() string {
 func (r *Request) Binding() store.Binding {
 	version := r.version()
 	request := r.hash(version, r.Body)
-	if parts := hashParts(r.HTTP.Header.Get("Content-Type"), r.Body); parts != nil {
+	if parts := hashParts(r.HTTP.Header.Get("Content-Type"), r.Body, 0); parts != nil {
 		version += formPrefix + r.hash(version, parts).String()
 	}
 	return store.Binding{
@@ -83,12 +83,17 @@ func (r *Request) Conceal(scheme string) (store.Binding, error) {
 
 // concealedHash hashes the path and the request's hash, which for a form is its second one.
 func (r *Request) concealedHash(scheme, version string) (hash store.Hash, err error) {
-	body := r.Body
-	if parts := hashParts(r.HTTP.Header.Get("Content-Type"), body); parts != nil {
+	contentType := r.HTTP.Header.Get("Content-Type")
+	isKeyed := strings.HasPrefix(scheme, keyedScheme)
+	body, sortedNames := r.Body, 0
+	if isKeyed {
+		body, sortedNames = sortForm(contentType, body), maxSortedNames
+	}
+	if parts := hashParts(contentType, body, sortedNames); parts != nil {
 		body = parts
 	}
 	text := r.hash(version, body).String() + normalizePath(FullPath(r.HTTP))
-	if strings.HasPrefix(scheme, keyedScheme) {
+	if isKeyed {
 		return r.Secret.Sum("request", text), nil
 	}
 	iterations, isKnown := map[string]int{SaltedScheme: 1, slowScheme: slowIterations}[scheme]

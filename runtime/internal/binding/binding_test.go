@@ -1,6 +1,7 @@
 package binding_test
 
 import (
+	"mime/multipart"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -144,20 +145,74 @@ func TestHostDigestSuitsEarlierReleases(t *testing.T) {
 	}
 }
 
-func TestKeyedHashOfMultipartForm(t *testing.T) {
-	keyed := func(boundary, password string) store.Binding {
-		r := binding.Request{HTTP: httptest.NewRequest("POST", "/users", nil), OperationID: "signUp"}
-		r.HTTP.Header.Set("Content-Type", "multipart/form-data; boundary="+boundary)
-		const header = "\r\nContent-Disposition: form-data; name=password\r\n\r\n"
-		r.Body = []byte("--" + boundary + header + password + "\r\n--" + boundary + "--")
-		bound, err := r.Conceal(r.Secret.Scheme())
-		if err != nil {
-			t.Fatal(err)
-		}
-		return bound
+// newMultipartForm returns a form with the fields of a URL-encoded one, in the same order.
+func newMultipartForm(fields string) *binding.Request {
+	var body strings.Builder
+	form := multipart.NewWriter(&body) // with a random boundary
+	for field := range strings.SplitSeq(fields, "&") {
+		name, value, _ := strings.Cut(field, "=")
+		_ = form.WriteField(name, value)
 	}
-	first := keyed("a", "tea")
-	if keyed("b", "tea") != first || keyed("a", "coffee") == first {
-		t.Error("the hash must depend on the password, but not on the boundary")
+	_ = form.Close()
+	r := newRequest(tables, body.String())
+	r.HTTP.Header.Set("Content-Type", form.FormDataContentType())
+	return r
+}
+
+func TestKeyedHashOfMultipartForm(t *testing.T) {
+	for forms, want := range map[[2]string]bool{
+		{"password=tea", "password=tea"}:                             true,
+		{"password=tea", "password=coffee"}:                          false,
+		{"a=1&b=2", "b=2&a=1"}:                                       true,
+		{"a=1&b=2", "a=2&b=1"}:                                       false,
+		{"t=1&t=2&a=1", "a=1&t=1&t=2"}:                               true,
+		{"t=1&t=2", "t=2&t=1"}:                                       false,
+		{"t=1", "t=1&t=1"}:                                           false,
+		{"i[][n]=a&i[][q]=1&i[][n]=b", "i[][n]=a&i[][n]=b&i[][q]=1"}: false,
+	} {
+		first, retry := newMultipartForm(forms[0]), newMultipartForm(forms[1])
+		stored, _ := first.Conceal(first.Secret.Scheme())
+		own, _ := retry.Conceal(retry.Secret.Scheme())
+		if got, err := retry.Matches(own, stored); got != want || err != nil {
+			t.Errorf("%q: Matches = %t, %v, want %t", forms, got, err, want)
+		}
+	}
+}
+
+func newURLForm(body string) *binding.Request {
+	r := newRequest(tables, body)
+	r.HTTP.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	return r
+}
+
+func TestKeyedHashOfURLEncodedForm(t *testing.T) {
+	for forms, want := range map[[2]string]bool{
+		{"a=x+y&b=2", "b=2&a=x%20y"}:                                 true,
+		{"t=1&t=2&a=1", "a=1&t=1&t=2"}:                               true,
+		{"t=1&t=2", "t=2&t=1"}:                                       false,
+		{"a=1%26b%3D2", "a=1&b=2"}:                                   false,
+		{"a=%zz", "a=%zy"}:                                           false,
+		{"<a>1+1</a>", "<a>1 1</a>"}:                                 false,
+		{"i[][n]=a&i[][q]=1&i[][n]=b", "i[][n]=a&i[][n]=b&i[][q]=1"}: false,
+	} {
+		first, retry := newURLForm(forms[0]), newURLForm(forms[1])
+		stored, _ := first.Conceal(first.Secret.Scheme())
+		own, _ := retry.Conceal(retry.Secret.Scheme())
+		if got, err := retry.Matches(own, stored); got != want || err != nil {
+			t.Errorf("%q: Matches = %t, %v, want %t", forms, got, err, want)
+		}
+	}
+}
+
+// Format 8 hashed a URL-encoded form like any other text.
+func TestSaltedHashOfURLEncodedFormCoversItsBytes(t *testing.T) {
+	form, text := newURLForm("b=2&a=1"), newURLForm("b=2&a=1")
+	text.HTTP.Header.Set("Content-Type", "text/plain")
+	stored, _ := text.Conceal(binding.SaltedScheme)
+	for _, scheme := range []string{binding.SaltedScheme, form.Secret.Scheme()} {
+		own, _ := form.Conceal(scheme)
+		if got, err := form.Matches(own, stored); !got || err != nil {
+			t.Errorf("scheme %s: Matches = %t, %v, want true", scheme, got, err)
+		}
 	}
 }

@@ -1,11 +1,7 @@
 package binding
 
 import (
-	"bytes"
-	"io"
 	"maps"
-	"mime"
-	"mime/multipart"
 	"net/url"
 	"slices"
 	"strings"
@@ -43,40 +39,6 @@ func (r *Request) hash(version string, body []byte) store.Hash {
 		h.addBytes("body", body)
 	}
 	return h.sum()
-}
-
-// hashParts hashes the parts of a multipart form. It returns nil for malformed forms and other
-// bodies.
-func hashParts(contentType string, body []byte) []byte {
-	// Most bodies don't end like a form, which saves parsing their media type.
-	if !bytes.HasSuffix(bytes.TrimSpace(body), []byte("--")) {
-		return nil
-	}
-	mediaType, parameters, _ := mime.ParseMediaType(contentType)
-	// multipart.Reader doesn't detect a body that is truncated within a part's headers.
-	if mediaType != "multipart/form-data" || !bytes.HasSuffix(bytes.TrimSpace(body), []byte("\n--"+parameters["boundary"]+"--")) {
-		return nil
-	}
-
-	h := newFieldHash()
-	parts := multipart.NewReader(bytes.NewReader(body), parameters["boundary"])
-	h.add("charset", parameters["charset"])
-	for {
-		part, err := parts.NextRawPart()
-		if err == io.EOF { //nolint:errorlint // a wrapped io.EOF means that the body is incomplete
-			return h.hash.Sum(nil)
-		} else if err != nil {
-			return nil
-		}
-		for _, name := range slices.Sorted(maps.Keys(part.Header)) {
-			h.add("header", append([]string{name}, part.Header[name]...)...)
-		}
-		content, err := io.ReadAll(part)
-		if err != nil {
-			return nil
-		}
-		h.addBytes("content", content)
-	}
 }
 
 func hashQuery(h *fieldHash, text string, credentials []httpmsg.Field, version string) {
