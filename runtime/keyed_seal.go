@@ -58,7 +58,7 @@ func (k *keyedRequest) needsSeal(a *attempt, header http.Header, body []byte, no
 		return true
 	case a.succeeded && !hasSecret(body):
 		return false
-	case a.succeeded:
+	case a.succeeded && !k.state.op.isOpaque():
 		note.Missing = strings.Join(k.recovery().ReloadableFields(body), ",")
 	}
 	note.NeedsProof = note.Missing == "" && hasSecret(k.withoutEchoes(body))
