@@ -120,7 +120,7 @@ package runtime
 //	install_   what Protect, Middleware and Guard.Handler install; finding a request's operation
 //	outer_     the outer layer, which settles an attempt once all middleware has returned
 //	request_   the inner layer's entry point, and what keyed and keyless requests share
-//	keyed_     requests with a key: hash, reserve, run, finalize, replay
+//	keyed_     requests with a key: hash, reserve, run, finalize (keyed_outcome.go), replay
 //	keyless_   requests without a key
 //	response_  sending, overriding and logging responses
 //

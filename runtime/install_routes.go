@@ -33,7 +33,7 @@ func newEndpoint(op *Operation) endpoint {
 	standard := iceberg.Identify(op.ID, op.Method, op.Path)
 	recognized, _, _ := iceberg.Recognize(op.Method, op.Path)
 	isKeyedInSpec := standard.IsKnown() || (recognized.IsKnown() && recognized.Effect != iceberg.NoChange)
-	isIceberg := isKeyedInSpec && !op.isOpaque()
+	isIceberg := isKeyedInSpec && !op.isAlwaysSealed()
 	if op.Rule != nil {
 		// An invalid rule resolves to an opaque one, so the error can be ignored.
 		declared, _ := iceberg.Declared(*op.Rule).Resolve(op.Method, op.Path, op.Status)

@@ -74,7 +74,7 @@ func (k *keyedRequest) newBinding(key string) (_ store.Binding, err error) {
 	var bound store.Binding
 	tenant := binding.Tenant
 	switch op := k.state.op; {
-	case op.isOpaque():
+	case op.isAlwaysSealed():
 		bound, err = request.Conceal(request.Secret.Scheme())
 		tenant = request.Secret.Tenant
 	case op.hasSecretPath():
@@ -144,4 +144,16 @@ func (k *keyedRequest) isPrincipalInNote(record *store.Record) bool {
 
 func (k *keyedRequest) digest(values ...string) string {
 	return binding.Digest(k.key.Claim.Key, values...)
+}
+
+func (k *keyedRequest) secret() binding.Secret {
+	return binding.Secret{SealKey: k.g.cfg.SealKey, Key: k.key.Claim.Key}
+}
+
+// keyedCredentials stands for the caller's credentials in the readable part of a record.
+func (k *keyedRequest) keyedCredentials() []string {
+	if len(k.caller.Credentials()) == 0 {
+		return nil
+	}
+	return []string{k.secret().Sum("credentials", k.caller.Credentials()...).String()}
 }

@@ -16,7 +16,7 @@ func (b *builder) setRequestSecrets(op *Operation) {
 	var visit func(name string, schema *document.Node)
 	visit = func(name string, schema *document.Node) {
 		target := b.read.Resolve(schema)
-		mayBeNumber := !strings.HasSuffix(lettersOf(name), "s") // unlike a count of passwords
+		mayBeNumber := !secretname.IsPlural(name)
 		isPassword := secretname.IsPassword(name) && !b.index.isPlain(schema, mayBeNumber, maxDepth)
 		if isPassword || schema.Get("format").Str() == "password" || target.Get("format").Str() == "password" {
 			passwords[name] = true

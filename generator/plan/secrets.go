@@ -4,25 +4,11 @@ import (
 	"fmt"
 	"iter"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
-	"unicode"
 
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/internal/wire/secretname"
-)
-
-// A response property is secret if secretname.IsProperty says so, or if its name, reduced to lowercase
-// letters, matches credentialName but not harmlessName. In Iceberg's spec, configName holds settings
-// that include credentials.
-var (
-	// credentialName also matches the names of component schemas, such as StorageCredential.
-	credentialName = regexp.MustCompile(`(credential|(signed|sas)(url|uri|link))s?$`)
-	configName     = regexp.MustCompile(`^(remotesigning)?configs?$`)
-	// codeName matches the secrets that may be numbers.
-	codeName     = regexp.MustCompile(`(cvc|cvv|code)s?$`)
-	harmlessName = regexp.MustCompile(`(un|as)signed(url|uri|link)s?$`)
 )
 
 // isSecretName reports whether a response property or header with this name must not be stored.
@@ -33,7 +19,7 @@ func (x *secretIndex) isSecretName(name string) bool {
 
 	isSecret := containsFold(x.opts.SecretFields, name)
 	if !isSecret && !containsFold(x.opts.StoredFields, name) {
-		isSecret = looksSecret(name) || (x.isIceberg && configName.MatchString(lettersOf(name)))
+		isSecret = looksSecret(name) || (x.isIceberg && secretname.IsConfig(name))
 	}
 	x.secretNames[name] = isSecret
 	return isSecret
@@ -41,19 +27,19 @@ func (x *secretIndex) isSecretName(name string) bool {
 
 // looksSecret reports whether name is commonly used for secrets.
 func looksSecret(name string) bool {
-	return secretname.IsProperty([]byte(name)) || isCredentialName(name)
+	return secretname.IsProperty([]byte(name)) || secretname.IsCredential(name)
 }
 
 // isSecretProperty reports whether a property's name or schema marks it as a secret. owner is the
 // schema that declares it, or nil.
 func (x *secretIndex) isSecretProperty(owner *document.Node, name string, schema *document.Node) bool {
 	if x.isSecretName(name) {
-		isCode := codeName.MatchString(lettersOf(name))
+		isCode := secretname.IsCode(name)
 		if containsFold(x.opts.SecretFields, name) || !x.isPlain(schema, isCode, maxDepth) {
 			return true
 		}
 	}
-	configuresCredential := x.credentials[owner] && configName.MatchString(lettersOf(name))
+	configuresCredential := x.credentials[owner] && secretname.IsConfig(name)
 	return (configuresCredential || x.describesCredentials(schema, maxDepth)) && !containsFold(x.opts.StoredFields, name)
 }
 
@@ -99,21 +85,6 @@ func (x *secretIndex) describesCredentials(schema *document.Node, depth int) boo
 		parts = append(parts, members[0])
 	}
 	return slices.ContainsFunc(parts, func(part *document.Node) bool { return x.describesCredentials(part, depth-1) })
-}
-
-func isCredentialName(name string) bool {
-	letters := lettersOf(name)
-	return credentialName.MatchString(letters) && !harmlessName.MatchString(letters)
-}
-
-// lettersOf returns the letters of a name, in lower case.
-func lettersOf(name string) string {
-	return strings.Map(func(r rune) rune {
-		if !unicode.IsLetter(r) {
-			return -1
-		}
-		return unicode.ToLower(r)
-	}, name)
 }
 
 func containsFold(names []string, name string) bool {
@@ -164,7 +135,7 @@ func newSecretIndex(spec *document.Document, opts Options) *secretIndex {
 	credentials := map[*document.Node]bool{}
 	for name, schema := range spec.Root.At("components", "schemas").Members() {
 		// A schema such as PrincipalWithCredentials has other data too.
-		if isCredentialName(name) && !strings.Contains(name, "With") {
+		if secretname.IsCredential(name) && !strings.Contains(name, "With") {
 			credentials[spec.Resolve(schema)] = true
 		}
 	}

@@ -1,4 +1,5 @@
-// Package secretname recognizes settings, headers and URLs that contain secrets.
+// Package secretname recognizes the settings, properties, headers and URLs that contain secrets. It
+// holds every list of such names, for both the generator and the guard.
 package secretname
 
 import (
@@ -67,44 +68,6 @@ func Matches(name string) bool {
 	return false
 }
 
-// propertyWords end the names of properties that hold a secret, unless one of cursorWords does.
-var (
-	propertyWords = []string{
-		"token", "secret", "password", "passwd", "passphrase", "passcode", "jwt", "cvc", "cvv", "accesskey", "accountkey",
-		"apikey", "privatekey", "secretkey", "sessionkey", "sharedkey", "signingkey", "authcode", "authorizationcode",
-		"recoverycode", "backupcode", "connectionstring",
-	}
-	cursorWords = []string{
-		"pagetoken", "nexttoken", "continuationtoken", "synctoken", "paginationtoken", "pagingtoken", "cursortoken", "consistencytoken",
-	}
-)
-
-// IsProperty reports whether a property is named like a secret, or like a list of them. It is stricter
-// than Matches, and ignores case, digits and punctuation.
-func IsProperty(name []byte) bool {
-	letters := make([]byte, 0, 64)
-	for _, c := range name {
-		if lower := c | 0x20; 'a' <= lower && lower <= 'z' || isNonASCII(c) {
-			letters = append(letters, lower)
-		}
-	}
-	hasSuffix := func(word string) bool { return bytes.HasSuffix(letters, []byte(word)) }
-	if slices.ContainsFunc(cursorWords, hasSuffix) {
-		return false
-	}
-	if hasSuffix("encryptionkey") { // Iceberg's encryption-keys holds no secrets
-		return true
-	}
-	letters = bytes.TrimSuffix(letters, []byte("s"))
-	return slices.ContainsFunc(propertyWords, hasSuffix)
-}
-
-// passwordName matches the names of secrets that people choose.
-var passwordName = regexp.MustCompile(`(?i)(pass[-_ ]?(word|wd|phrase|code)s?|pwd|^pass|(user|new|old)[-_]?pass)[^a-z]*$`)
-
-// IsPassword reports whether a parameter or property is named like a password, or a list of them.
-func IsPassword(name string) bool { return passwordName.MatchString(name) }
-
 // settingPrefixes are the first segments of Iceberg and Hadoop settings, and settingSuffixes are
 // the secret-like endings of other dotted names. hasSettingAffix needs plain ASCII words.
 var (
@@ -149,55 +112,3 @@ func hasSettingAffix(name []byte, dot int) bool {
 }
 
 func isNonASCII(c byte) bool { return c >= utf8.RuneSelf }
-
-// url.Parse can't find these parts in JDBC URLs. A user name without a password is not a secret: in
-// abfss://container@account, it is the container.
-var (
-	urlPassword  = regexp.MustCompile(`://[^/?#@:]*:[^/?#]+@`)
-	urlParameter = regexp.MustCompile(`[?&;]([\w.-]+)=`)
-)
-
-// InURL reports whether a value is a URL with a password or a secret parameter. Settings with
-// harmless names, such as s3.proxy-uri, can have such a value.
-func InURL(value string) bool {
-	return strings.ContainsAny(value, "@=") && (urlPassword.MatchString(value) ||
-		slices.ContainsFunc(urlParameter.FindAllStringSubmatch(value, -1), func(match []string) bool { return Matches(match[1]) }))
-}
-
-// HasURLWithPassword reports whether text contains a URL with a password before its host.
-func HasURLWithPassword(text []byte) bool {
-	return bytes.IndexByte(text, '@') >= 0 && urlPassword.Match(text)
-}
-
-// signatureName matches the parameters that sign a URL for S3, Google Cloud Storage, Azure and
-// compatible stores. Separators also match in their XML-, JSON- and form-escaped variants.
-const (
-	signatureName = `(?:sig|(?:[\w-]+-)?(?:signature|security-token))(?:=|%3D)`
-	separator     = `[&;]|\\u0026|%26`
-)
-
-var (
-	signedURL = regexp.MustCompile(`(?i)(?:\?|%3F)(?:\S*(?:` + separator + `))?` + signatureName + `[^&]`)
-	signature = regexp.MustCompile(`(?i)((?:\?|%3F|` + separator + `)` + signatureName + `)(?:[^&\s"'<>\\]|\\/)+`)
-)
-
-// HasSignedURL reports whether text contains a signed URL, which grants access to its file.
-func HasSignedURL(text []byte) bool {
-	hasQuery := bytes.IndexByte(text, '?') >= 0 || bytes.Contains(text, []byte("%3F")) || bytes.Contains(text, []byte("%3f"))
-	return hasQuery && hasSignatureName(bytes.ToLower(text)) && signedURL.Match(text)
-}
-
-// hasSignatureName is a cheap prefilter for the regular expression, which is slow on long input
-// such as a view's SQL.
-func hasSignatureName(lower []byte) bool {
-	return slices.ContainsFunc([]string{"sig=", "sig%3d", "signature=", "signature%3d", "-token=", "-token%3d"},
-		func(name string) bool { return bytes.Contains(lower, []byte(name)) })
-}
-
-// WithoutSignatures returns text with every URL signature replaced by REMOVED.
-func WithoutSignatures(text []byte) []byte {
-	if !HasSignedURL(text) {
-		return text
-	}
-	return signature.ReplaceAll(text, []byte("${1}REMOVED"))
-}

@@ -3,7 +3,6 @@ package identity
 import (
 	"crypto/rand"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -20,7 +19,7 @@ func Credentials(r *http.Request) (credentials []string) {
 	add := func(fields map[string][]string) {
 		for name, values := range fields {
 			name = strings.ToLower(name)
-			if !isCredential(name) {
+			if !secretname.IdentifiesSender(name) {
 				continue
 			}
 			credentials = append(credentials, name+"\n"+strings.Join(values, "\n"))
@@ -41,29 +40,6 @@ func Credentials(r *http.Request) (credentials []string) {
 	return credentials
 }
 
-// isCredential reports whether a lowercase header or parameter name looks like a credential.
-func isCredential(name string) bool {
-	if name == "user-agent" || strings.Contains(name, "idempot") { // they contain "user" and "key"
-		return false
-	}
-	if strings.HasPrefix(name, "content-") || strings.HasPrefix(name, "accept") {
-		return false
-	}
-	for _, word := range []string{"auth", "user", "principal", "identity", "tenant", "email", "cert", "key"} {
-		if strings.Contains(name, word) {
-			return true
-		}
-	}
-	return secretname.Matches(name)
-}
-
-// tokenName matches the lowercase names of headers, parameters and cookies that hold a secret
-// credential, unless otherTokenName does too.
-var (
-	tokenName      = regexp.MustCompile(`(sess(ion)?[-_.]?(id)?|(^|[^a-z])(sid|pat)|auth|authorization|token|jwt|secret|key|password)$`)
-	otherTokenName = regexp.MustCompile(`idempot|[cx]srf|tenant`)
-)
-
 // Tokens returns the client certificate, and the headers, query parameters and cookies that are
 // named like a secret credential. The result must not be stored, even as a fast hash.
 func Tokens(r *http.Request) (tokens []string) {
@@ -74,7 +50,7 @@ func Tokens(r *http.Request) (tokens []string) {
 	for _, fields := range []map[string][]string{r.Header, r.URL.Query(), cookies} {
 		for name, values := range fields {
 			name = strings.ToLower(name)
-			if value := strings.Join(values, "\n"); value != "" && tokenName.MatchString(name) && !otherTokenName.MatchString(name) {
+			if value := strings.Join(values, "\n"); value != "" && secretname.IsRequestToken(name) {
 				tokens = append(tokens, name+"\n"+value)
 			}
 		}

@@ -69,8 +69,7 @@ type Policy struct {
 func (p *Policy) New(status int, header http.Header) *store.Outcome {
 	o := &store.Outcome{Status: status, Header: http.Header{}, Kind: store.KindOmitted}
 	for name, values := range header {
-		isReplayed := slices.Contains(replayedHeaders, name) || slices.Contains(p.Headers, http.CanonicalHeaderKey(name))
-		if isReplayed && (!slices.ContainsFunc(values, isSigned) || p.isStoredField(name)) {
+		if p.IsReplayed(name) && (!slices.ContainsFunc(values, IsSigned) || p.IsStoredField(name)) {
 			o.Header[name] = slices.Clone(values)
 		}
 	}
@@ -79,10 +78,21 @@ func (p *Policy) New(status int, header http.Header) *store.Outcome {
 	return o
 }
 
-func isSigned(value string) bool { return secretname.HasSignedURL([]byte(value)) }
+// IsReplayed reports whether a header is Content-Type, ETag, Location or one of p.Headers.
+func (p *Policy) IsReplayed(name string) bool {
+	return slices.Contains(replayedHeaders, name) || slices.Contains(p.Headers, http.CanonicalHeaderKey(name))
+}
+
+// IsSigned reports whether a header's value contains a signed URL.
+func IsSigned(value string) bool { return secretname.HasSignedURL([]byte(value)) }
 
 // SecretsIn returns the secrets that the spec declares, plus any others found in body.
 func (p *Policy) SecretsIn(body []byte) []Secret { return p.secretsIn(body, false) }
+
+// HasSecret reports whether body contains a declared or undeclared secret.
+func (p *Policy) HasSecret(body []byte) bool {
+	return len(body) > 0 && HasSecret(body, p.SecretsIn(body))
+}
 
 // HasErrorSecret reports whether the body of an error has a secret field.
 func (p *Policy) HasErrorSecret(body []byte) bool {
@@ -102,11 +112,12 @@ func (p *Policy) HasErrorSecret(body []byte) bool {
 }
 
 func (p *Policy) secretsIn(body []byte, isError bool) []Secret {
-	isStored := func(s Secret) bool { return slices.ContainsFunc(s.Path(), p.isStoredField) }
+	isStored := func(s Secret) bool { return slices.ContainsFunc(s.Path(), p.IsStoredField) }
 	return slices.Concat(p.Secrets, slices.DeleteFunc(undeclaredSecrets(body, p.IsIceberg, isError), isStored))
 }
 
-func (p *Policy) isStoredField(name string) bool {
+// IsStoredField reports whether name is one of p.StoredFields, in any case.
+func (p *Policy) IsStoredField(name string) bool {
 	return slices.ContainsFunc(p.StoredFields, func(stored string) bool { return strings.EqualFold(stored, name) })
 }
 

@@ -43,7 +43,7 @@ type secretScan struct {
 func (s *secretScan) value() {
 	switch s.json.Peek() {
 	case '{':
-		isSettings := s.isIceberg && len(s.path) > 0 && slices.Contains([]string{"config", "properties", "headers"}, string(s.path[len(s.path)-1]))
+		isSettings := s.isIceberg && len(s.path) > 0 && secretname.IsSettingsMap(string(s.path[len(s.path)-1]))
 		for more := s.json.Open('}'); more; more = s.json.More('}') {
 			s.child(s.json.Name(), isSettings)
 		}
@@ -98,11 +98,11 @@ func (s *secretScan) isSecret(name []byte, isSetting bool) bool {
 	if isText && len(s.path) == 1 && string(name) == "config" { // can't be split into settings
 		return true
 	}
-	return IsCredentialsName(string(name)) && !slices.Contains([]string{"null", "true", "false", "[]", "{}"}, string(next.Value()))
+	return secretname.IsCredentialsField(string(name)) && !slices.Contains([]string{"null", "true", "false", "[]", "{}"}, string(next.Value()))
 }
 
-// Shorter values are rarely secrets, or rarely tokens.
-const minSecretLength, minTokenLength = 8, 16
+// minSecretLength is the length below which a value is rarely a secret.
+const minSecretLength = 8
 
 // isSecretOfOtherAPI reports whether a string, or one in a list, looks like a secret.
 func (s *secretScan) isSecretOfOtherAPI(name []byte, value jsonread.Reader) bool {
@@ -128,7 +128,7 @@ func (s *secretScan) isSecretText(name, text []byte) bool {
 	if len(text) < minSecretLength || (!secretname.IsProperty(name) && !s.isSettingOfConfig(name, text)) {
 		return secretname.HasURLWithPassword(text) && !maskedText.Match(text)
 	}
-	mayBeEnum := s.isError || (len(text) < minTokenLength && bytes.Contains(bytes.ToLower(name), []byte("token")))
+	mayBeEnum := s.isError || (len(text) < secretname.MinTokenLength && bytes.Contains(bytes.ToLower(name), []byte("token")))
 	isMessage := s.isError && bytes.Contains(text, []byte(" ")) && !secretname.HasURLWithPassword(text)
 	return !isMessage && !maskedText.Match(text) && (!mayBeEnum || !wordText.Match(text))
 }
@@ -139,7 +139,7 @@ func (s *secretScan) isSettingOfConfig(name, text []byte) bool {
 	isConfig := func(parent []byte) bool {
 		return bytes.EqualFold(bytes.TrimSuffix(parent, []byte("s")), []byte("config"))
 	}
-	return len(text) >= minTokenLength && slices.ContainsFunc(s.path, isConfig) && secretname.Matches(string(name)) &&
+	return len(text) >= secretname.MinTokenLength && slices.ContainsFunc(s.path, isConfig) && secretname.Matches(string(name)) &&
 		!bytes.HasSuffix(bytes.ToLower(name), []byte("name")) && !wordText.Match(text)
 }
 
@@ -151,6 +151,3 @@ func (s *secretScan) add() {
 	}
 	s.found = append(s.found, Secret{Pointer: pointer.String()})
 }
-
-// IsCredentialsName reports whether a field has a name like storage-credentials.
-func IsCredentialsName(name string) bool { return strings.HasSuffix(name, "-credentials") }

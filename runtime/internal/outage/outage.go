@@ -1,4 +1,5 @@
-package runtime
+// Package outage recognizes the errors of a hook whose database or service didn't answer.
+package outage
 
 import (
 	"context"
@@ -11,11 +12,12 @@ import (
 	"slices"
 
 	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/store"
 )
 
-// outageIn returns the cause to log if a hook failed because a database or service didn't answer,
-// and nil otherwise. The result omits the hook's own text and any URL, which may quote a token.
-func (g *Guard) outageIn(ctx context.Context, err error) error {
+// Cause returns the cause to log if err reports an outage, and nil otherwise. The result omits the
+// hook's own text and any URL, which may quote a token. database may be nil.
+func Cause(ctx context.Context, database store.OutageDetector, err error) error {
 	status, _ := entry.RouterStatus(err)
 	isServerError := status >= http.StatusInternalServerError && status != http.StatusNotImplemented
 	if status != 0 && !isServerError { // the hook chose to reject the request
@@ -24,8 +26,8 @@ func (g *Guard) outageIn(ctx context.Context, err error) error {
 	if cause := networkCause(err); cause != nil {
 		return cause
 	}
-	if g.outages != nil && g.outages.IsOutage(ctx, err) {
-		return g.databaseCause(ctx, err)
+	if database != nil && database.IsOutage(ctx, err) {
+		return databaseCause(ctx, database, err)
 	}
 	if isServerError {
 		return fmt.Errorf("the hook returned status %d", status)
@@ -70,17 +72,17 @@ func (e streamError) Error() string {
 }
 
 // databaseCause returns the driver's error inside err, which the store has recognized as an outage.
-func (g *Guard) databaseCause(ctx context.Context, err error) error {
+func databaseCause(ctx context.Context, database store.OutageDetector, err error) error {
 	if cause := errors.Unwrap(err); cause != nil {
-		return g.databaseCause(ctx, cause)
+		return databaseCause(ctx, database, cause)
 	}
 	joined, isJoined := err.(interface{ Unwrap() []error })
 	if !isJoined {
 		return err
 	}
 	for _, part := range slices.Backward(joined.Unwrap()) {
-		if g.outages.IsOutage(ctx, part) {
-			return g.databaseCause(ctx, part)
+		if database.IsOutage(ctx, part) {
+			return databaseCause(ctx, database, part)
 		}
 	}
 	return errors.New("the database was unavailable")
