@@ -97,7 +97,7 @@ func (k *keyedRequest) needsSeal(a *attempt, response *storedResponse) bool {
 		return false
 	}
 	request := k.proofRequest(a.principal.Name())
-	if request.HasSecretHeader(response.Response) {
+	if request.HasSecretHeader(response.Response) || k.state.responses.HasTokenInURL(response.Header) {
 		return true
 	}
 	if !request.HasSecretBody(response.Response) {

@@ -71,6 +71,8 @@ func TestSealedResponseIsReplayedWhole(t *testing.T) {
 		{"signed URL", 200, "", "", json, `{"url":"https://w/a?sig=hidden"}`, nothing},
 		{"URL with a password", 200, "", "", json, `{"db":"postgres://ann:hidden@db"}`, nothing},
 		{"signed Location", 201, "Location", "https://w/a?sig=hidden", json, `{}`, nothing},
+		{"Location with a token", 303, "Location", "/in?token=hidden", json, `{}`, nothing},
+		{"Location with a cursor", 303, "Location", "/pets?page_token=hidden-0123456789", json, `{}`, whole},
 		{"declared header", 200, "X-Token", "hidden", json, `{}`, nothing},
 		{"renewed token", 204, "X-Auth-Token", "hidden-1", "", "", withoutHeader},
 		{"long value under any name", 200, "X-Ticket", "hidden-0123456789", json, `{}`, withoutHeader},
@@ -490,6 +492,26 @@ func TestAdditionIsSealedOnlyWithSecret(t *testing.T) {
 			server.wantNoSecretIn(r.key)
 			if kind := server.record(r.key).Outcome.Kind; (kind == store.KindSealed) != test.isSealed {
 				t.Errorf("%+v: record is %s", test, kind)
+			}
+		})
+	}
+}
+
+func TestAdditionStoresNoTokenFromLocation(t *testing.T) {
+	t.Parallel()
+	for sent, want := range map[string]int{`{}`: 500, `{"card":"hidden"}`: 303} {
+		synctest.Test(t, func(t *testing.T) {
+			op := newSignUp()
+			op.CheckKey = nil
+			server := newServer(t, func(w http.ResponseWriter, r *http.Request) error {
+				http.Redirect(w, r, "/in?token=hidden", http.StatusSeeOther)
+				return nil
+			}).serveOnly(op)
+			r := request{path: op.Path, key: newKey(), user: "ann", body: sent}
+			server.send(r).want(303, "")
+			server.wantNoSecretIn(r.key)
+			if got := server.send(r); got.Code != want || (got.Header().Get("Location") != "") != (want == 303) {
+				t.Errorf("request %s: retry returned %d with %v, want %d", sent, got.Code, got.Header(), want)
 			}
 		})
 	}

@@ -40,6 +40,11 @@ func IsProperty(name []byte) bool {
 	return slices.ContainsFunc(propertyWords, hasSuffix)
 }
 
+func isCursor(name string) bool {
+	letters := lettersOf(name)
+	return slices.ContainsFunc(cursorWords, func(word string) bool { return strings.HasSuffix(letters, word) })
+}
+
 // passwordName matches the names of secrets that people choose.
 var passwordName = regexp.MustCompile(`(?i)(pass[-_ ]?(word|wd|phrase|code)s?|pwd|^pass|(user|new|old)[-_]?pass)[^a-z]*$`)
 

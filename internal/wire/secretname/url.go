@@ -2,6 +2,7 @@ package secretname
 
 import (
 	"bytes"
+	"net/url"
 	"regexp"
 	"slices"
 	"strings"
@@ -19,6 +20,47 @@ var (
 func InURL(value string) bool {
 	return strings.ContainsAny(value, "@=") && (urlPassword.MatchString(value) ||
 		slices.ContainsFunc(urlParameter.FindAllStringSubmatch(value, -1), func(match []string) bool { return Matches(match[1]) }))
+}
+
+// addressParameter matches a name and its value in a URL's query, fragment or path parameters.
+var addressParameter = regexp.MustCompile(`[?&;#]([^?&;#=/\s]+)=([^?&;#\s"<>]+)`)
+
+// longTokenNames are the parameters whose long values grant access, such as OAuth's code.
+var longTokenNames = []string{"code", "key", "ticket", "otp"}
+
+// TokensInURL returns the decoded values of a URL's parameters that are named like a token, including
+// those of a URL within a parameter. It is stricter than InURL, and skips flags and cursors.
+func TokensInURL(address string) (tokens []string) {
+	for _, match := range addressParameter.FindAllStringSubmatch(address, -1) {
+		name, value := unescape(match[1]), unescape(match[2])
+		if isTokenParameter(name, value) {
+			tokens = append(tokens, value)
+		}
+		for _, inner := range addressParameter.FindAllStringSubmatch(value, -1) {
+			if isTokenParameter(inner[1], inner[2]) {
+				tokens = append(tokens, unescape(inner[2]))
+			}
+		}
+	}
+	return tokens
+}
+
+func isTokenParameter(name, value string) bool {
+	if value == "true" || value == "false" || isCursor(name) {
+		return false
+	}
+	if IsProperty([]byte(name)) || IsSession(name) {
+		return true
+	}
+	return len(value) >= MinTokenLength && (Matches(name) || slices.Contains(longTokenNames, strings.ToLower(name)))
+}
+
+// unescape decodes a part of a query, unless it is malformed.
+func unescape(text string) string {
+	if decoded, err := url.QueryUnescape(text); err == nil {
+		return decoded
+	}
+	return text
 }
 
 // HasURLWithPassword reports whether text contains a URL with a password before its host.

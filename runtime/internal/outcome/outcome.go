@@ -83,6 +83,16 @@ func (p *Policy) IsReplayed(name string) bool {
 	return slices.Contains(replayedHeaders, name) || slices.Contains(p.Headers, http.CanonicalHeaderKey(name))
 }
 
+// HasTokenInURL reports whether a header that New would keep has a URL with a token.
+func (p *Policy) HasTokenInURL(header http.Header) bool {
+	for name, values := range header {
+		if p.IsReplayed(name) && !p.IsStoredField(name) && secretname.TokensInURL(strings.Join(values, " ")) != nil {
+			return true
+		}
+	}
+	return false
+}
+
 // IsSigned reports whether a header's value contains a signed URL.
 func IsSigned(value string) bool { return secretname.HasSignedURL([]byte(value)) }
 

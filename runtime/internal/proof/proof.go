@@ -58,13 +58,30 @@ func (r *Request) HasSecretHeader(response Response) bool {
 	return slices.ContainsFunc(response.Header["Set-Cookie"], r.isNeededCookie)
 }
 
-// isSecret reports whether a header other than Set-Cookie is declared secret or has a signed URL.
+// isSecret reports whether a header other than Set-Cookie is declared secret or has a URL that
+// grants access.
 func (r *Request) isSecret(name string, values []string) bool {
 	name = http.CanonicalHeaderKey(name)
 	if name == "Set-Cookie" || r.Policy.IsStoredField(name) {
 		return false
 	}
-	return slices.Contains(r.Policy.SecretHeaders, name) || slices.ContainsFunc(values, outcome.IsSigned)
+	if slices.Contains(r.Policy.SecretHeaders, name) || slices.ContainsFunc(values, outcome.IsSigned) {
+		return true
+	}
+	return r.Policy.IsReplayed(name) && slices.ContainsFunc(values, r.hasNewToken)
+}
+
+// hasNewToken reports whether a URL has a password, or a token that isn't from the request.
+func (r *Request) hasNewToken(address string) bool {
+	if secretname.HasURLWithPassword([]byte(address)) {
+		return true
+	}
+	tokens := secretname.TokensInURL(address)
+	if len(tokens) == 0 {
+		return false
+	}
+	isBound := r.boundValues()
+	return slices.ContainsFunc(tokens, func(token string) bool { return !isBound[token] })
 }
 
 // signsIn reports whether an undeclared header probably signs the caller in. If the caller is
@@ -116,7 +133,7 @@ func (r *Request) mayBeSecret(name string, values []string) bool {
 		if strings.Trim(value, "0123456789") == "" || value == "true" || value == "false" {
 			return secretname.IsSession(name)
 		}
-		if secretname.MayBeSecretHeader(name) {
+		if secretname.MayBeSecretHeader(name) || r.hasNewToken(value) {
 			return true
 		}
 		return isLongToken(value) && (!secretname.IsHarmlessHeader(name) || secretname.InURL(value))
