@@ -150,12 +150,10 @@ func (k *keyedRequest) sealedOutcome(a *attempt, response storedResponse) *store
 	if response.isSummary { // Config.Replay decides who gets new secrets
 		o.Header = public
 	}
-	hasSecrets := note.NeedsProof || len(public) < len(o.Header)
+	quotesSignature := !response.Succeeded && secretname.HasSignedURL(response.Body)
+	hasSecrets := note.NeedsProof || len(public) < len(o.Header) || quotesSignature
 	if hasSecrets && request.HasProof(k.proofCredentials()) {
 		note.Tokens = k.digest(k.caller.Tokens()...)
-	}
-	if !response.Succeeded && !request.HasSecretBody(response.Response) {
-		response.Body = secretname.WithoutSignatures(response.Body)
 	}
 	k.setPayload(o, response)
 	note.AddTo(o)

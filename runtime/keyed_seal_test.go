@@ -142,6 +142,24 @@ func TestSealedResponseIsReplayedWhole(t *testing.T) {
 	}
 }
 
+func TestErrorKeepsSignatureOnlyWithProof(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const body = "cannot read https://w/a?sig=hidden"
+		server := newServer(t, func(w http.ResponseWriter, _ *http.Request) error {
+			w.Header().Set("Content-Type", "text/plain")
+			w.WriteHeader(http.StatusBadRequest)
+			_, err := io.WriteString(w, body)
+			return err
+		}).serveOnly(newSignUp())
+		r := request{path: "/users", key: newKey(), user: "ann", header: bearer("a")}
+		server.send(r).want(400, body)
+		server.send(r).wantReplay(400, body)
+		r.header = bearer("b")
+		server.send(r).wantReplay(400, strings.Replace(body, "hidden", "REMOVED", 1))
+	})
+}
+
 func TestEchoedValueNeedsNoProof(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
