@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -175,8 +176,11 @@ func TestRequiredCredentialsNeedAPrincipal(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			server := guarded(t, withAuthorize, respondWith(201, "{}"), op)
 			r := request{path: op.Path, key: "order-1", header: http.Header{header: {"session=ann"}}}
-			if got := server.send(r); got.Code != 401 || !strings.Contains(got.Body.String(), "WithPrincipal") {
-				t.Errorf("%s: got %d %s, want a 401 that names the remedy", header, got.Code, got.Body)
+			if got := server.send(r); got.Code != 401 || strings.Contains(got.Body.String(), "WithPrincipal") {
+				t.Errorf("%s: got %d %s, want a 401 without advice for the server", header, got.Code, got.Body)
+			}
+			if !regexp.MustCompile(`level=INFO.*rule=no-principal.*WithPrincipal`).MatchString(server.log.String()) {
+				t.Errorf("%s: log = %s, want the advice at info level", header, server.log)
 			}
 			server.wantRuns(0)
 			server.send(request{path: op.Path, header: r.header}).want(201, "{}")

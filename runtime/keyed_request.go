@@ -121,9 +121,8 @@ func (k *keyedRequest) checkSetup() error {
 	}
 	// Nothing shows that these credentials were verified, and a replay would skip a later check. They
 	// may just have expired, if authentication leaves the rejection to the handler, so this is a 401.
-	return k.g.overrideRejection(k.r, k.state.op, withReason("no-principal", Errorf(http.StatusUnauthorized, "",
-		"The credentials were not accepted; if they are valid, the server must call runtime.WithPrincipal before the guard: "+
-			"install Middleware after authentication, inside runtime.Protect")))
+	rejection := Errorf(http.StatusUnauthorized, "", "The credentials were not accepted")
+	return k.g.overrideRejection(k.r, k.state.op, withReason("no-principal", rejection))
 }
 
 // lifetime returns how long the client may retry with its key.

@@ -80,6 +80,14 @@ func verdictError(v verdict.Verdict, cause error) *reasonedError {
 	return stateUnknownError(v.Reason, v.Message, cause)
 }
 
+// adviceByReason says what to change in the server. It is logged rather than sent, because the client
+// may simply have a wrong token.
+var adviceByReason = map[string]string{
+	"no-principal": "if the credentials are valid, call runtime.WithPrincipal before the guard: " +
+		"install Middleware after authentication, inside runtime.Protect",
+	"caller-unchecked": "call runtime.WithPrincipal only before the guard or, on a catalog, implement listNamespaces",
+}
+
 // report logs and counts a response before it is sent. e is nil for a success, and level is e's log
 // level. If reason is empty, the response is the handler's own, and report only logs its error.
 func (x *exchange) report(reason string, status int, e *Error, level slog.Level) {
@@ -106,6 +114,9 @@ func (x *exchange) report(reason string, status int, e *Error, level slog.Level)
 			safe.Cause = nil
 		}
 		attrs := []slog.Attr{slog.String("rule", reason)}
+		if advice, ok := adviceByReason[reason]; ok {
+			attrs = append(attrs, slog.String("advice", advice))
+		}
 		if e.Type == TypeInProgress && x.keyed != nil && !x.keyed.otherLeaseEnd.IsZero() {
 			attrs = append(attrs, slog.Time("lease-ends", x.keyed.otherLeaseEnd))
 		}

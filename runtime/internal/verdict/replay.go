@@ -166,11 +166,7 @@ func OnReplay(f ReplayFacts) Verdict {
 	// The token may have been revoked, and neither middleware nor a subrequest shows that the
 	// server still accepts it.
 	case isTokenUnchecked && f.Caller == FirstCaller:
-		return Verdict{
-			Action: StateUnknown, Reason: "caller-unchecked",
-			Message: "This request was already executed; to replay its response, the server must call WithPrincipal before the guard, " +
-				"or a catalog must implement listNamespaces",
-		}
+		return Verdict{Action: StateUnknown, Reason: "caller-unchecked", Message: MessageCallerUnchecked}
 
 	// The caller sent the first request, and the server hasn't rejected it since.
 	case f.Caller == FirstCaller:

@@ -99,6 +99,8 @@ const (
 const (
 	MessageNoResponse = "The handler sent no response; it is unknown whether the request was applied"
 	MessageThrottled  = "Too many requests; an earlier attempt of this request may have been applied"
+	// MessageCallerUnchecked is for a retry that nothing has authenticated.
+	MessageCallerUnchecked = "This request was already executed, but the server could not verify the retry's credentials, so its response was not replayed"
 	// MessageRefusedRetry is a prefix for the rejection's own message.
 	MessageRefusedRetry = "This request was rejected, but an earlier attempt may have been applied: "
 )
