@@ -53,9 +53,9 @@
 //	handler := runtime.Middleware(guard, runtime.IcebergOperations())(router)
 //	handler = runtime.Protect(authenticate(handler), guard)
 //
-// For your own spec, pass api.Operations to Middleware and api.Operations... to Protect. Handlers that
-// were generated for net/http take the place of Middleware and the router. Packages echov4 and echov5
-// have the same functions for Echo.
+// For your own spec, set Config.SealKey, and pass api.Operations to Middleware and api.Operations... to
+// Protect. Handlers that were generated for net/http take the place of Middleware and the router.
+// Packages echov4 and echov5 have the same functions for Echo.
 //
 // # Advanced usage
 //

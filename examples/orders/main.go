@@ -50,8 +50,11 @@ func serve(address, token string) error {
 	return server.ListenAndServe()
 }
 
+// newGuard returns a guard that encrypts its records with SEAL_KEY, which only the in-memory store can
+// do without. Keep that key out of version control and images.
 func newGuard(records store.Store) (*runtime.Guard, error) {
 	return runtime.NewGuard(records, runtime.Config{
+		SealKey:   []byte(os.Getenv("SEAL_KEY")),
 		ErrorBody: func(_ *runtime.Operation, e *runtime.Error) any { return api.Failure{Reason: e.Message} },
 	})
 }

@@ -86,6 +86,9 @@ func (a *adoption) libraryImports() []string {
 	if a.Fiber() != "" || a.Router == "gin" {
 		imports = append(imports, "net/http")
 	}
+	if a.IsOtherAPI {
+		imports = append(imports, "os")
+	}
 	return slices.Sorted(slices.Values(append(imports, onceberg+"/runtime")))
 }
 

@@ -132,11 +132,11 @@ func TestPlan(t *testing.T) {
 		"existing server with another API": {
 			files: files{"go.mod": goMod, "app.go": program, "api.yaml": otherSpec},
 			spec:  "api.yaml",
-			want:  files{next: `"sqlite:keys.db", runtime.Config{})`},
+			want:  files{next: `"sqlite:keys.db", runtime.Config{SealKey: []byte(os.Getenv("SEAL_KEY"))})`},
 		},
 		"existing server with another API and its configuration": {
 			files: files{"go.mod": goMod, "app.go": program, "api.yaml": otherSpec, "onceberg.yaml": "spec: api.yaml"}, generate: true,
-			want: files{next: `"sqlite:keys.db", runtime.Config{})`},
+			want: files{next: `"sqlite:keys.db", runtime.Config{SealKey: []byte(os.Getenv("SEAL_KEY"))})`},
 		},
 		"existing server whose keys are in a file": {
 			files: files{"go.mod": goMod, "app.go": program},

@@ -36,6 +36,9 @@ type stubs struct {
 // GuardImports returns the packages needed to create the guard and join its transaction.
 func (s stubs) GuardImports() []string {
 	imports := slices.Concat(s.guardImports(), s.joinImports(), []string{onceberg + "/runtime"})
+	if s.IsOtherAPI {
+		imports = append(imports, "os")
+	}
 	slices.Sort(imports)
 	return imports
 }
