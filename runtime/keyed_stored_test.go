@@ -51,7 +51,7 @@ func TestStoredRecordsOfOtherAPIs(t *testing.T) {
 		t.Fatal(err)
 	}
 	var exchanges []storedExchange
-	if err := json.Unmarshal(text, &exchanges); err != nil || len(exchanges) < 9 {
+	if err := json.Unmarshal(text, &exchanges); err != nil || len(exchanges) < 13 {
 		t.Fatalf("read %d records: %v", len(exchanges), err)
 	}
 	for _, e := range exchanges {
