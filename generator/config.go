@@ -41,7 +41,7 @@ type Config struct {
 	Except []string `yaml:"except"`
 	// SecretFields lists additional response properties and headers that are secret.
 	SecretFields []string `yaml:"secret-fields"`
-	// StoredFields lists names to store even though they look like secrets.
+	// StoredFields lists names that look like secrets but aren't.
 	StoredFields []string `yaml:"stored-fields"`
 	// Raw lists the schemas that become raw JSON in Go.
 	Raw []string `yaml:"raw"`

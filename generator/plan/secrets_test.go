@@ -72,6 +72,13 @@ components:
 			t.Errorf("Build with secret fields %q: error = %q, want %q", names, got, want)
 		}
 	}
+
+	// The guard also finds undeclared secrets, so a false alarm may be undeclared too.
+	stored := []string{"token"}
+	op := mustBuild(t, source, plan.Options{StoredFields: stored, Also: []string{"a"}}).Operations[0]
+	if !slices.Equal(op.StoredFields, stored) {
+		t.Errorf("StoredFields = %q, want %q", op.StoredFields, stored)
+	}
 }
 
 // If the search takes too long, whole objects are treated as secret, because a missed secret would
