@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"reflect"
 	"strings"
 
 	"github.com/onceberg/onceberg/runtime"
@@ -19,11 +18,7 @@ import (
 
 func main() {
 	ctx := runtime.WithPrincipal(context.Background(), "ann")
-	var config runtime.Config
-	if key := reflect.ValueOf(&config).Elem().FieldByName("SealKey"); key.IsValid() { // release 0.22 has none
-		key.SetBytes(make([]byte, 32))
-	}
-	guard, closeGuard, err := sqlguard.Open(ctx, os.Args[1], config)
+	guard, closeGuard, err := sqlguard.Open(ctx, os.Args[1], runtime.Config{SealKey: make([]byte, 32)})
 	if err != nil {
 		panic(err)
 	}
