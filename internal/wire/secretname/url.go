@@ -2,6 +2,7 @@ package secretname
 
 import (
 	"bytes"
+	"iter"
 	"net/url"
 	"regexp"
 	"slices"
@@ -22,24 +23,31 @@ func InURL(value string) bool {
 		slices.ContainsFunc(urlParameter.FindAllStringSubmatch(value, -1), func(match []string) bool { return Matches(match[1]) }))
 }
 
-// addressParameter matches a name and its value in a URL's query, fragment or path parameters.
-var addressParameter = regexp.MustCompile(`[?&;#]([^?&;#=/\s]+)=([^?&;#\s"<>]+)`)
-
 // longTokenNames are the parameters whose long values grant access, such as OAuth's code.
 var longTokenNames = []string{"code", "key", "ticket", "otp"}
 
-// TokensInURL returns the decoded values of a URL's parameters that are named like a token, including
-// those of a URL within a parameter. It is stricter than InURL, and skips flags and cursors.
+// URLParameters iterates over the names and values in a URL's query, fragment and path parameters. It
+// decodes the URL first, so that it also finds those of a URL within a parameter.
+func URLParameters(address string) iter.Seq2[string, string] {
+	isSeparator := func(r rune) bool { return strings.ContainsRune("?&;#<>\" \n", r) }
+	return func(yield func(name, value string) bool) {
+		for outer := range strings.FieldsFuncSeq(address, isSeparator) {
+			for parameter := range strings.FieldsFuncSeq(unescape(outer), isSeparator) {
+				name, value, _ := strings.Cut(parameter, "=")
+				if value != "" && !yield(name, value) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// TokensInURL returns the values of a URL's parameters that are named like a token. It is stricter
+// than InURL, and skips flags and cursors.
 func TokensInURL(address string) (tokens []string) {
-	for _, match := range addressParameter.FindAllStringSubmatch(address, -1) {
-		name, value := unescape(match[1]), unescape(match[2])
+	for name, value := range URLParameters(address) {
 		if isTokenParameter(name, value) {
 			tokens = append(tokens, value)
-		}
-		for _, inner := range addressParameter.FindAllStringSubmatch(value, -1) {
-			if isTokenParameter(inner[1], inner[2]) {
-				tokens = append(tokens, unescape(inner[2]))
-			}
 		}
 	}
 	return tokens

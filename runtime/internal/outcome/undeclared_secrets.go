@@ -24,11 +24,17 @@ func undeclaredSecrets(body []byte, isIceberg, isError bool) []Secret {
 		return []Secret{{Pointer: ""}}
 	}
 	s := secretScan{json: jsonread.NewLenient(body), isIceberg: isIceberg, isError: isError}
+	if !isIceberg && formStart.Match(body) && s.hasSecretParameter("?"+string(body)) {
+		return []Secret{{Pointer: ""}}
+	}
 	for s.json.Peek() != 0 { // the body may be newline-delimited JSON
 		s.value()
 	}
 	return s.found
 }
+
+// formStart matches the beginning of a URL-encoded form.
+var formStart = regexp.MustCompile(`^[\w.%\[\]-]{1,100}=`)
 
 // secretScan collects a body's undeclared secrets in a single pass.
 type secretScan struct {
@@ -122,12 +128,32 @@ var (
 	maskedText = regexp.MustCompile(`(?i)\*{4}|•{4}|^\W?redacted\W?$`)
 )
 
-// isSecretText reports whether text is a URL with a password, or is named like a secret. It spares a
-// masked value, an enum such as {"token": "ethereum"}, and an error's {"password": "is too short"}.
+// isSecretText reports whether text is named like a secret, or is a URL that has one.
 func (s *secretScan) isSecretText(name, text []byte) bool {
-	if len(text) < minSecretLength || (!secretname.IsProperty(name) && !s.isSettingOfConfig(name, text)) {
-		return secretname.HasURLWithPassword(text) && !maskedText.Match(text)
+	if len(text) >= minSecretLength && (secretname.IsProperty(name) || s.isSettingOfConfig(name, text)) {
+		return s.isSecretValue(name, text)
 	}
+	if secretname.HasURLWithPassword(text) {
+		return !maskedText.Match(text)
+	}
+	isLink := bytes.HasPrefix(text, []byte("/")) || bytes.Contains(text, []byte("://"))
+	return isLink && bytes.IndexByte(text, '=') >= 0 && s.hasSecretParameter(string(text))
+}
+
+// hasSecretParameter reports whether a URL has a parameter that would be a secret as a field, as in
+// an invitation's link.
+func (s *secretScan) hasSecretParameter(address string) bool {
+	for name, value := range secretname.URLParameters(address) {
+		if len(value) >= minSecretLength && secretname.IsProperty([]byte(name)) && s.isSecretValue([]byte(name), []byte(value)) {
+			return true
+		}
+	}
+	return false
+}
+
+// isSecretValue reports whether a value that is named like a secret is one. It spares a masked value,
+// an enum such as {"token": "ethereum"}, and an error's {"password": "is too short"}.
+func (s *secretScan) isSecretValue(name, text []byte) bool {
 	mayBeEnum := s.isError || (len(text) < secretname.MinTokenLength && bytes.Contains(bytes.ToLower(name), []byte("token")))
 	isMessage := s.isError && bytes.Contains(text, []byte(" ")) && !secretname.HasURLWithPassword(text)
 	return !isMessage && !maskedText.Match(text) && (!mayBeEnum || !wordText.Match(text))

@@ -57,6 +57,11 @@ func TestRules(t *testing.T) {
 		"token in an envelope":            {body: `{"data":{"token":"` + long + `"}}`, needsProof: true},
 		"echoed token":                    {sent: `{"card":"` + long + `"}`, body: `{"token":"` + long + `"}`},
 		"echoed security scheme":          {query: "k=" + long, body: `{"token":"` + long + `"}`, needsProof: true},
+		"link with a token":               {body: `{"invite":"https://w/accept?a=1\u0026token=` + long + `"}`, needsProof: true},
+		"echoed link":                     {sent: `{"hook":"/a?token=` + long + `"}`, body: `{"hook":"/a?token=` + long + `"}`},
+		"ordinary link":                   {body: `{"next":"https://w/a?page_token=` + long + `&token=ethereum&key=` + long + `"}`},
+		"form with a token":               {body: "token_type=bearer&access_token=" + long, needsProof: true},
+		"ordinary form":                   {body: "id=" + long},
 		"signed URL":                      {body: `{"url":"https://w/a?sig=b"}`, needsProof: true},
 		"text error that quotes that URL": {isError: true, body: `cannot read https://w/a?sig=b`},
 		"error with a declared field":     {isError: true, body: `{"voucher":"a"}`, needsProof: true},
@@ -97,7 +102,10 @@ func TestRules(t *testing.T) {
 	} {
 		policy := &outcome.Policy{
 			Headers: []string{"X-Receipt"}, SecretHeaders: []string{"X-Pin"},
-			Secrets: []outcome.Secret{{Pointer: "/voucher"}}, StoredFields: []string{"X-Share-Token"},
+			StoredFields: []string{"X-Share-Token"},
+		}
+		if strings.Contains(c.body, "voucher") {
+			policy.Secrets = []outcome.Secret{{Pointer: "/voucher"}}
 		}
 		if c.declaresCookies {
 			policy.SecretHeaders = []string{"Set-Cookie"}
