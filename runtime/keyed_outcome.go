@@ -38,6 +38,9 @@ func policyOf(op *Operation) *outcome.Policy {
 	for _, secret := range op.Secrets {
 		policy.Secrets = append(policy.Secrets, outcome.Secret(secret))
 	}
+	for _, secret := range op.ErrorSecrets {
+		policy.ErrorSecrets = append(policy.ErrorSecrets, outcome.Secret(secret))
+	}
 	return policy
 }
 

@@ -20,7 +20,7 @@ func newSignUp() *runtime.Operation {
 	return &runtime.Operation{
 		ID: "signUp", Method: http.MethodPost, Path: "/users", Idempotent: true, KeyHeader: keyHeader,
 		Rule: &runtime.Rule{Effect: "unknown"}, CheckKey: func(string) error { return nil },
-		Secrets:       []runtime.Secret{{Pointer: "/token"}},
+		Secrets: []runtime.Secret{{Pointer: "/token"}}, ErrorSecrets: []runtime.Secret{{Pointer: "/receipt"}},
 		SecretHeaders: []string{"X-Token"}, RequestTokens: []string{"refresh_token"},
 	}
 }
@@ -64,9 +64,10 @@ func TestSealedResponseIsReplayedWhole(t *testing.T) {
 	}{
 		{"field", 201, "", "", json, tokenResponse, nothing},
 		{"field of an error", 402, "", "", json, tokenResponse, nothing},
-		{"error as a form", 402, "", "", "application/x-www-form-urlencoded", "error=card&token=hidden", nothing},
-		{"error as XML", 402, "", "", "application/xml", "<error><token>hidden</token></error>", nothing},
-		{"error as text", 400, "", "", "text/plain", "the token is missing", whole},
+		{"error as a form", 402, "", "", "application/x-www-form-urlencoded", "error=card&receipt=hidden", nothing},
+		{"error as YAML", 402, "", "", "application/yaml", "receipt: hidden", nothing},
+		{"field that only an error declares", 402, "", "", json, `{"receipt":"hidden"}`, nothing},
+		{"error as text", 400, "", "", "text/plain", "want token=...", whole},
 		{"form", 200, "", "", "application/x-www-form-urlencoded", "token=hidden", nothing},
 		{"signed URL", 200, "", "", json, `{"url":"https://w/a?sig=hidden"}`, nothing},
 		{"URL with a password", 200, "", "", json, `{"db":"postgres://ann:hidden@db"}`, nothing},

@@ -126,7 +126,7 @@ func (b *builder) setRule(op *Operation, rule Rule) {
 		op.StoredFields = b.opts.StoredFields
 	}
 	if op.MayBeSealed = rule.Source != sourceIceberg || !b.isIceberg; op.MayBeSealed {
-		op.Secrets = b.findSecrets(op)
+		op.ErrorSecrets = b.findErrorSecrets(op)
 		b.setRequestSecrets(op)
 	}
 }

@@ -26,19 +26,28 @@ const (
 func (p *Plan) UpdateSecrets(original, repaired *document.Document, opts Options) {
 	b := &builder{read: original, doc: repaired, opts: opts, index: newSecretIndex(original, opts)}
 	for i, op := range p.Operations {
-		p.Operations[i].Secrets = b.findSecrets(&op)
+		op.Secrets = b.findSecrets(operationPointer(op))
+		if op.MayBeSealed {
+			op.ErrorSecrets = b.findErrorSecrets(&op)
+		}
+		p.Operations[i] = op
 	}
 }
 
-// findSecrets returns the secret fields of an operation's successes and redirects and, if it may be
-// sealed, of its stored errors.
-func (b *builder) findSecrets(op *Operation) []Secret {
-	at := operationPointer(*op)
-	return b.secretsIn(b.responseSchemas(at, func(status string) bool {
-		isDefaultSuccess := status == "default" && !b.doc.Lookup(at.To("responses", status)).IsErrorResponse()
-		isStoredError := (status == "default" || strings.HasPrefix(status, "4")) && !slices.Contains(op.ReleasedStatuses, status)
-		return strings.HasPrefix(status, "2") || strings.HasPrefix(status, "3") || isDefaultSuccess || (op.MayBeSealed && isStoredError)
+// findSecrets returns the secret fields of an operation's successes and redirects.
+func (b *builder) findSecrets(op document.Pointer) []Secret {
+	return b.secretsIn(b.responseSchemas(op, func(status string) bool {
+		isDefaultSuccess := status == "default" && !b.doc.Lookup(op.To("responses", status)).IsErrorResponse()
+		return strings.HasPrefix(status, "2") || strings.HasPrefix(status, "3") || isDefaultSuccess
 	}))
+}
+
+// findErrorSecrets returns the secret fields that only op's stored errors declare.
+func (b *builder) findErrorSecrets(op *Operation) []Secret {
+	found := b.secretsIn(b.responseSchemas(operationPointer(*op), func(status string) bool {
+		return (status == "default" || strings.HasPrefix(status, "4")) && !slices.Contains(op.ReleasedStatuses, status)
+	}))
+	return slices.DeleteFunc(found, func(s Secret) bool { return slices.Contains(op.Secrets, s) })
 }
 
 // secretsIn returns the secret fields of schemas. If there are too many, it returns their enclosing

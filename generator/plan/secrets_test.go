@@ -221,8 +221,9 @@ func TestErrorSecretsAndSecretPath(t *testing.T) {
         "401": {description: d, content: {application/json: {schema: {properties: {password: {}}}}}}
         "402": {description: d, content: {application/json: {schema: {properties: {token: {}, client_secret: {}}}}}}
 `, plan.Options{Also: []string{"a"}}).Operations[0]
-	if !slices.Equal(op.Secrets, []plan.Secret{{Pointer: "/client_secret"}, {Pointer: "/token"}}) {
-		t.Errorf("Secrets = %v, want /client_secret and /token", op.Secrets)
+	if !slices.Equal(op.Secrets, []plan.Secret{{Pointer: "/token"}}) ||
+		!slices.Equal(op.ErrorSecrets, []plan.Secret{{Pointer: "/client_secret"}}) {
+		t.Errorf("Secrets = %v and ErrorSecrets = %v, want /token and /client_secret", op.Secrets, op.ErrorSecrets)
 	}
 	if !slices.Equal(op.Passwords, []string{"invite"}) || !slices.Equal(op.RequestTokens, []string{"resetToken"}) {
 		t.Errorf("Passwords = %v and RequestTokens = %v, want invite and resetToken", op.Passwords, op.RequestTokens)

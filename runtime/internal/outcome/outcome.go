@@ -4,7 +4,6 @@
 package outcome
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"net/http"
@@ -56,8 +55,9 @@ type Policy struct {
 	Headers []string
 	// SecretHeaders lists the declared headers that are stored only in a sealed response.
 	SecretHeaders []string
-	// Secrets lists the parts of a body that the spec declares secret.
-	Secrets []Secret
+	// Secrets lists the parts of a body that the spec declares secret, and ErrorSecrets those that
+	// only errors have.
+	Secrets, ErrorSecrets []Secret
 	// StoredFields names fields and headers to store even if they look like secrets. It doesn't
 	// override Secrets.
 	StoredFields []string
@@ -104,21 +104,16 @@ func (p *Policy) HasSecret(body []byte) bool {
 	return len(body) > 0 && HasSecret(body, p.SecretsIn(body))
 }
 
-// HasErrorSecret reports whether the body of an error has a secret field.
-func (p *Policy) HasErrorSecret(body []byte) bool {
-	secrets := p.secretsIn(body, true)
-	if len(secrets) == 0 {
-		return false
+// HasErrorSecret reports whether the body of an error contains a secret field.
+func (p *Policy) HasErrorSecret(header http.Header, body []byte) bool {
+	if secrets := slices.Concat(p.secretsIn(body, true), p.ErrorSecrets); len(secrets) > 0 {
+		if safe, isJSON := RemoveSecrets(body, secrets); isJSON {
+			return !slices.Equal(safe, body)
+		}
 	}
-	if safe, isJSON := RemoveSecrets(body, secrets); isJSON {
-		return !slices.Equal(safe, body)
-	}
-	// Routers and middleware send their errors as text, so look for a field of a form or XML.
-	return slices.ContainsFunc(p.Secrets, func(s Secret) bool {
-		path := s.Path()
-		name := path[len(path)-1]
-		return bytes.Contains(body, []byte(name+"=")) || bytes.Contains(body, []byte(name+">"))
-	})
+	// The guard can't search a form or XML. Routers and middleware send their errors as text.
+	isText := strings.HasPrefix(header.Get("Content-Type"), "text/plain") || strings.HasPrefix(header.Get("Content-Type"), "text/html")
+	return len(p.ErrorSecrets) > 0 && len(body) > 0 && !isText
 }
 
 func (p *Policy) secretsIn(body []byte, isError bool) []Secret {

@@ -10,6 +10,7 @@
 package proof
 
 import (
+	"bytes"
 	"maps"
 	"net/http"
 	"slices"
@@ -32,7 +33,12 @@ func (r *Request) NeedsProof(response Response) bool {
 	if r.HasSecretHeader(response) {
 		return true
 	}
-	return r.HasSecretBody(response) && r.Policy.HasSecret(r.withoutEchoes(response.Body))
+	if !r.HasSecretBody(response) {
+		return false
+	}
+	rest := response
+	rest.Body = r.withoutEchoes(response.Body)
+	return bytes.Equal(rest.Body, response.Body) || r.HasSecretBody(rest)
 }
 
 // HasSecretBody reports whether a response would be incomplete without a secret in its body.
@@ -41,7 +47,7 @@ func (r *Request) HasSecretBody(response Response) bool {
 		return r.Policy.HasSecret(response.Body)
 	}
 	// A plain text error is clear without the signature of a URL that it quotes.
-	return r.Policy.HasErrorSecret(secretname.WithoutSignatures(response.Body))
+	return r.Policy.HasErrorSecret(response.Header, secretname.WithoutSignatures(response.Body))
 }
 
 // HasSecretHeader reports whether a response would be incomplete without a secret header. An error

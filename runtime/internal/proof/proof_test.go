@@ -65,6 +65,8 @@ func TestRules(t *testing.T) {
 		"signed URL":                      {body: `{"url":"https://w/a?sig=b"}`, needsProof: true},
 		"text error that quotes that URL": {isError: true, body: `cannot read https://w/a?sig=b`},
 		"error with a declared field":     {isError: true, body: `{"voucher":"a"}`, needsProof: true},
+		"error with its own secret":       {isError: true, body: `{"receipt":"a"}`, needsProof: true},
+		"file beside such an error":       {body: "id,receipt\n"},
 		"error about a password":          {isError: true, body: `{"password":"is too short"}`},
 
 		"ordinary header":               {header: "X-Job: 17"},
@@ -106,6 +108,9 @@ func TestRules(t *testing.T) {
 		}
 		if strings.Contains(c.body, "voucher") {
 			policy.Secrets = []outcome.Secret{{Pointer: "/voucher"}}
+		}
+		if strings.Contains(c.body, "receipt") {
+			policy.ErrorSecrets = []outcome.Secret{{Pointer: "/receipt"}}
 		}
 		if c.declaresCookies {
 			policy.SecretHeaders = []string{"Set-Cookie"}
