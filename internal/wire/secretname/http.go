@@ -38,8 +38,10 @@ func IsRequestToken(name string) bool {
 var (
 	sessionName    = regexp.MustCompile(`(?i)(sess(ion)?[-_.]?(id)?|(^|[^a-z])sid|auth)$`)
 	csrfName       = regexp.MustCompile(`(?i)[cx]srf`)
-	harmlessHeader = regexp.MustCompile(`(?i)^(access-control-|content-|strict-transport-|trace)|rate-?limit|` +
-		`(^|-)(id|location|link|vary|policy|control|timing|expires|modified|deprecation|sunset|warning)$`)
+	harmlessHeader = regexp.MustCompile(`(?i)^(access-control-|content-|strict-transport-|trace)|^link$|rate-?limit|` +
+		`(^|-)(id|location|vary|policy|control|timing|expires|modified|deprecation|sunset|warning)$`)
+	oneTimeHeader = regexp.MustCompile(`(?i)(^|-)(otp|pin|code|key)$`)
+	countHeader   = regexp.MustCompile(`(?i)(s|count|remaining|used|limit|reset|ttl|expires|expires-in|expiry|timeout|age)$`)
 )
 
 // IsSession reports whether a cookie or header is named like those of session middleware.
@@ -59,8 +61,11 @@ func IsTokenHeader(name string) bool {
 
 // MayBeSecretHeader reports whether a response header has any of the names that secrets have.
 func MayBeSecretHeader(name string) bool {
-	return Matches(name) || IsProperty([]byte(name)) || IsSession(name) || IsCSRF(name)
+	return Matches(name) || IsProperty([]byte(name)) || IsSession(name) || IsCSRF(name) || oneTimeHeader.MatchString(name)
 }
+
+// IsCount reports whether a number in this header counts something, as in X-Remaining-Tokens.
+func IsCount(name string) bool { return countHeader.MatchString(name) && !IsSession(name) }
 
 // sharedPrincipals are the usual names for a caller who hasn't signed in.
 var sharedPrincipals = []string{"anonymous", "anon", "guest", "public", "nobody", "unauthenticated"}

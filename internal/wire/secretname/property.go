@@ -79,6 +79,18 @@ func IsCredentialsField(name string) bool { return strings.HasSuffix(name, "-cre
 // IsConfig reports whether a property of Iceberg's spec holds settings that include credentials.
 func IsConfig(name string) bool { return configName.MatchString(lettersOf(name)) }
 
+// IsOtherConfig reports whether a field of another API is likely to hold settings that its spec
+// doesn't list.
+func IsOtherConfig(name []byte) bool {
+	return bytes.EqualFold(name, []byte("config")) || bytes.EqualFold(name, []byte("configs"))
+}
+
+var plainSetting = regexp.MustCompile(`(?i)(timeout|ttl|policy|type|mode|name|length|limit|count|enabled|` +
+	`tokeni[sz]er|max\w*tokens|(bos|eos|pad)_token)$`)
+
+// IsPlainSetting reports whether a setting only concerns a secret, or a language model's tokens.
+func IsPlainSetting(name []byte) bool { return plainSetting.Match(name) }
+
 // IsSettingsMap reports whether a field of an Iceberg response holds settings, to which users may
 // add credentials.
 func IsSettingsMap(name string) bool {

@@ -110,8 +110,11 @@ func (s *secretScan) isSecret(name []byte, isSetting bool) bool {
 // minSecretLength is the length below which a value is rarely a secret.
 const minSecretLength = 8
 
-// isSecretOfOtherAPI reports whether a string, or one in a list, looks like a secret.
+// isSecretOfOtherAPI reports whether a setting, a string or a list's string looks like a secret.
 func (s *secretScan) isSecretOfOtherAPI(name []byte, value jsonread.Reader) bool {
+	if slices.ContainsFunc(s.path, secretname.IsOtherConfig) && isSecretInConfig(name, value) {
+		return true
+	}
 	if value.Peek() != '[' {
 		return value.Peek() == '"' && s.isSecretText(name, value.Text())
 	}
@@ -130,7 +133,7 @@ var (
 
 // isSecretText reports whether text is named like a secret, or is a URL that has one.
 func (s *secretScan) isSecretText(name, text []byte) bool {
-	if len(text) >= minSecretLength && (secretname.IsProperty(name) || s.isSettingOfConfig(name, text)) {
+	if len(text) >= minSecretLength && secretname.IsProperty(name) {
 		return s.isSecretValue(name, text)
 	}
 	if secretname.HasURLWithPassword(text) {
@@ -159,14 +162,20 @@ func (s *secretScan) isSecretValue(name, text []byte) bool {
 	return !isMessage && !maskedText.Match(text) && (!mayBeEnum || !wordText.Match(text))
 }
 
-// isSettingOfConfig reports whether a long value within a config has one of the many names that
-// settings have for a secret, such as authorization.
-func (s *secretScan) isSettingOfConfig(name, text []byte) bool {
-	isConfig := func(parent []byte) bool {
-		return bytes.EqualFold(bytes.TrimSuffix(parent, []byte("s")), []byte("config"))
+// isSecretInConfig reports whether a value within another API's config looks like a secret. Settings
+// have many more names for one than other properties do.
+func isSecretInConfig(name []byte, value jsonread.Reader) bool {
+	kind := value.Peek()
+	if kind != '"' && kind != '{' && kind != '[' {
+		return false
 	}
-	return len(text) >= secretname.MinTokenLength && slices.ContainsFunc(s.path, isConfig) && secretname.Matches(string(name)) &&
-		!bytes.HasSuffix(bytes.ToLower(name), []byte("name")) && !wordText.Match(text)
+	isNamed := secretname.Matches(string(name)) && !secretname.IsPlainSetting(name)
+	if kind != '"' {
+		return isNamed
+	}
+	text := value.Text()
+	isWholeFile := secretname.IsOtherConfig(name) && secretname.Matches(string(text))
+	return (isNamed || isWholeFile || secretname.InURL(string(text))) && !maskedText.Match(text)
 }
 
 // add records the current value as a secret.

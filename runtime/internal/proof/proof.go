@@ -136,8 +136,10 @@ func (r *Request) mayBeSecret(name string, values []string) bool {
 		return false
 	}
 	return slices.ContainsFunc(values, func(value string) bool {
-		if strings.Trim(value, "0123456789") == "" || value == "true" || value == "false" {
-			return secretname.IsSession(name)
+		isFlag := value == "" || value == "true" || value == "false"
+		isCount := strings.Trim(value, "0123456789") == "" && secretname.IsCount(name)
+		if isFlag || isCount {
+			return false
 		}
 		if secretname.MayBeSecretHeader(name) || r.hasNewToken(value) {
 			return true

@@ -69,6 +69,11 @@ func TestRules(t *testing.T) {
 		"file beside such an error":       {body: "id,receipt\n"},
 		"error about a password":          {isError: true, body: `{"password":"is too short"}`},
 
+		"short password in a config": {body: `{"config":{"db":{"password":"hidden"}}}`, needsProof: true},
+		"group of secret settings":   {body: `{"config":{"credentials":{"pass":"a"}}}`, needsProof: true},
+		"settings as text":           {body: `{"config":"password = a"}`, needsProof: true},
+		"ordinary settings":          {body: `{"config":{"max_tokens":"4","tokenizer":"a","token_ttl":"5m","password":"********"}}`},
+
 		"ordinary header":               {header: "X-Job: 17"},
 		"long but harmless header":      {header: "X-Request-Id: " + long},
 		"long declared header":          {header: "X-Receipt: " + long},
@@ -80,6 +85,10 @@ func TestRules(t *testing.T) {
 		"token header for a user":       {principal: "ann", header: "X-Auth-Token: a", withholdsHeader: true},
 		"CSRF header for a guest":       {header: "X-Csrf-Token: a", withholdsHeader: true},
 		"count named like a token":      {header: "X-Remaining-Tokens: 1000"},
+		"lifetime of a token":           {header: "X-Token-Expires-In: 300"},
+		"numeric token for a guest":     {header: "X-Auth-Token: 49381722019", needsProof: true, withholdsHeader: true},
+		"one-time code":                 {header: "X-Verification-Code: K7QP2M", withholdsHeader: true},
+		"link under another name":       {header: "X-Reset-Link: /reset/" + long, withholdsHeader: true},
 		"signed Location":               {header: "Location: https://w/a?sig=b", needsProof: true, withholdsHeader: true},
 		"Location with a token":         {principal: "ann", header: "Location: /in?a=1&reset_token=b", needsProof: true, withholdsHeader: true},
 		"Location with an encoded name": {header: "Location: /in?user%5Btoken%5D=b", needsProof: true, withholdsHeader: true},
