@@ -57,10 +57,15 @@ func isTokenParameter(name, value string) bool {
 	if value == "true" || value == "false" || isCursor(name) {
 		return false
 	}
-	if IsProperty([]byte(name)) || IsSession(name) {
+	switch {
+	case IsProperty([]byte(name)):
 		return true
+	case len(value) < MinTokenLength: // a small number is the ID of a talk or a flag
+		return IsSession(name) && strings.Trim(value, "0123456789") != ""
+	case strings.Contains(value, "/") && strings.Contains(value, "."): // the key of a file
+		return Matches(name)
 	}
-	return len(value) >= MinTokenLength && (Matches(name) || slices.Contains(longTokenNames, strings.ToLower(name)))
+	return IsSession(name) || Matches(name) || slices.Contains(longTokenNames, strings.ToLower(name))
 }
 
 // unescape decodes a part of a query, unless it is malformed.
@@ -71,9 +76,10 @@ func unescape(text string) string {
 	return text
 }
 
-// HasURLWithPassword reports whether text contains a URL with a password before its host.
+// HasURLWithPassword reports whether text contains a URL with a password before its host. The URL
+// ends at a space, because prose may go on to name an email address.
 func HasURLWithPassword(text []byte) bool {
-	return bytes.IndexByte(text, '@') >= 0 && urlPassword.Match(text)
+	return bytes.IndexByte(text, '@') >= 0 && slices.ContainsFunc(bytes.Fields(text), urlPassword.Match)
 }
 
 // signatureName matches the parameters that sign a URL for S3, Google Cloud Storage, Azure and

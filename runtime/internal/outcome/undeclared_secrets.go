@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"github.com/onceberg/onceberg/internal/wire/jsonread"
 	"github.com/onceberg/onceberg/internal/wire/secretname"
@@ -127,7 +128,7 @@ func (s *secretScan) isSecretOfOtherAPI(name []byte, value jsonread.Reader) bool
 }
 
 var (
-	wordText   = regexp.MustCompile(`^([a-z_.-]+|[A-Z_.-]+)$`)
+	wordText   = regexp.MustCompile(`^([a-z_.-]+|[A-Z_.-]+|([A-Z]?[a-z]{2,})+\.?)$`)
 	maskedText = regexp.MustCompile(`(?i)\*{4}|•{4}|^\W?redacted\W?$`)
 )
 
@@ -158,9 +159,11 @@ func (s *secretScan) hasSecretParameter(address string) bool {
 // an enum such as {"token": "ethereum"}, and an error's {"password": "is too short"}.
 func (s *secretScan) isSecretValue(name, text []byte) bool {
 	mayBeEnum := s.isError || (len(text) < secretname.MinTokenLength && bytes.Contains(bytes.ToLower(name), []byte("token")))
-	isMessage := s.isError && bytes.Contains(text, []byte(" ")) && !secretname.HasURLWithPassword(text)
+	isMessage := s.isError && bytes.ContainsFunc(text, isProse) && !secretname.HasURLWithPassword(text)
 	return !isMessage && !maskedText.Match(text) && (!mayBeEnum || !wordText.Match(text))
 }
+
+func isProse(r rune) bool { return r == ' ' || r > unicode.MaxASCII }
 
 // isSecretInConfig reports whether a value within another API's config looks like a secret. Settings
 // have many more names for one than other properties do.

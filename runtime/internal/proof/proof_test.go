@@ -74,6 +74,13 @@ func TestRules(t *testing.T) {
 		"settings as text":           {body: `{"config":"password = a"}`, needsProof: true},
 		"ordinary settings":          {body: `{"config":{"max_tokens":"4","tokenizer":"a","token_ttl":"5m","password":"********"}}`},
 
+		"error with one word":             {isError: true, body: `{"errors":{"password":["Required","tooShort"]}}`},
+		"error in Chinese":                {isError: true, body: `{"password":"密码不能为空"}`},
+		"prose with a URL and an address": {body: `{"help":"Site: https://example.com, contact: help@example.com"}`},
+		"echoed list":                     {sent: `{"device_tokens":["` + long + `"]}`, body: `{"device_tokens":["` + long + `"]}`},
+		"echoed path":                     {body: `{"token":"device-` + long + `"}`},
+		"list of tokens":                  {sent: `{"device_tokens":["` + long + `"]}`},
+
 		"ordinary header":               {header: "X-Job: 17"},
 		"long but harmless header":      {header: "X-Request-Id: " + long},
 		"long declared header":          {header: "X-Receipt: " + long},
@@ -99,6 +106,7 @@ func TestRules(t *testing.T) {
 		"Location with an inner URL":    {header: "Location: /go?to=%2Fin%3Ftoken%3Db", needsProof: true, withholdsHeader: true},
 		"Location with an echo":         {sent: `{"card":"a/b"}`, header: "Location: /cards?token=a%2Fb"},
 		"ordinary Location":             {header: "Location: /tokens/1?id=" + long + "&code=EUR&private=1&token=&auth=true&pageToken=" + long},
+		"Location with small IDs":       {header: "Location: /talks?session_id=42&auth=0&key=reports/2027/january.pdf"},
 		"declared header with a token":  {header: "X-Receipt: </r?token=b>; rel=next", needsProof: true, withholdsHeader: true},
 		"undeclared header with a code": {header: "Content-Location: /r?code=" + long, withholdsHeader: true},
 		"session cookie for a guest":    {header: "Set-Cookie: sid=a", needsProof: true, withholdsHeader: true},
@@ -125,7 +133,7 @@ func TestRules(t *testing.T) {
 			policy.SecretHeaders = []string{"Set-Cookie"}
 		}
 		r := proof.Request{
-			HTTP: httptest.NewRequest(http.MethodPost, "/?"+c.query, nil),
+			HTTP: httptest.NewRequest(http.MethodPost, "/device-"+long+"?"+c.query, nil),
 			Body: []byte(c.sent), Key: cmp.Or(c.key, randomKey), Principal: c.principal, Policy: policy,
 			Passwords: []string{"word"}, Tokens: []string{"invite"}, Schemes: []httpmsg.Field{{In: "query", Name: "k"}},
 		}

@@ -1,13 +1,7 @@
 package proof
 
 import (
-	"bytes"
-	"encoding/json"
-	"mime"
-	"mime/multipart"
 	"net/http"
-	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -18,7 +12,7 @@ import (
 
 // Request is a keyed request, with what the spec says about its operation.
 type Request struct {
-	// HTTP supplies the query and headers. Its body is not read.
+	// HTTP supplies the URL and headers. Its body is not read.
 	HTTP      *http.Request
 	Body      []byte
 	Key       string // the record's, which is a UUID
@@ -29,6 +23,8 @@ type Request struct {
 	Passwords, Tokens []string
 	// Schemes lists the fields of the spec's security schemes, which a retry may change.
 	Schemes []httpmsg.Field
+
+	bound map[string]bool // caches boundValues
 }
 
 // Credentials describes the tokens in a request's headers, cookies and query.
@@ -45,14 +41,31 @@ func (r *Request) HasProof(credentials Credentials) bool {
 	if r.isSignedIn() && credentials.HasAny {
 		return true
 	}
-	// Nothing has verified this token, which the first request may have spent or revoked, so it isn't
+	// Nothing has verified any other token, which the first request may have spent or revoked, so it isn't
 	// enough by itself.
-	hasToken := credentials.HasDeclared || slices.ContainsFunc(r.sentValues(r.isTokenName), isLongToken)
-	if hasToken && r.hasRandomKey() {
+	if credentials.HasDeclared && r.hasRandomKey() {
 		return true
 	}
-	return slices.ContainsFunc(r.sentValues(r.isPasswordName), isPassword)
+	isPasswordName := map[string]bool{} // a list repeats its names, and matching one is slow
+	for field := range r.fields() {
+		if field.isElement || len(field.name) > maxNameLength {
+			continue
+		}
+		if r.hasRandomKey() && isLongToken(field.value) && r.isTokenName(field.name) {
+			return true
+		}
+		if _, isKnown := isPasswordName[field.name]; !isKnown {
+			isPasswordName[field.name] = r.isPasswordName(field.name)
+		}
+		if isPasswordName[field.name] && isPassword(field.value) {
+			return true
+		}
+	}
+	return false
 }
+
+// maxNameLength skips the "names" that come from parsing a file as a form.
+const maxNameLength = 200
 
 func (r *Request) isSignedIn() bool {
 	user := r.Principal[strings.LastIndexAny(r.Principal, "/:|")+1:] // without a prefix, as in "acme/ann"
@@ -80,68 +93,34 @@ func (r *Request) isPasswordName(name string) bool {
 func isLongToken(value string) bool { return len(value) >= secretname.MinTokenLength }
 func isPassword(value string) bool  { return strings.Trim(value, "0123456789") != "" }
 
-// jsonString matches a string, and the colon that follows a name.
-var jsonString = regexp.MustCompile(`"(?:[^"\\]|\\.)*"(?:\s*:)?`)
-
-// withoutEchoes empties the values that a body repeats from the request, such as a device's token.
-// They tell a retry nothing, because it has to send them too.
+// withoutEchoes empties the strings that a JSON body repeats from the request, such as a device's
+// token. They tell a retry nothing, because it has to send them too.
 func (r *Request) withoutEchoes(body []byte) []byte {
 	isBound := r.boundValues()
-	return jsonString.ReplaceAllFunc(body, func(quoted []byte) []byte {
-		var value string
-		if json.Unmarshal(quoted, &value) == nil && isBound[value] {
-			return []byte(`""`)
+	var rest []byte
+	copied := 0
+	for field := range jsonFields(body) {
+		if isBound[field.value] {
+			rest = append(append(rest, body[copied:field.start]...), `""`...)
+			copied = field.end
 		}
-		return quoted
-	})
+	}
+	return append(rest, body[copied:]...)
 }
 
 // boundValues returns the set of strings that every retry must repeat.
 func (r *Request) boundValues() map[string]bool {
-	isBound := func(name string) bool { return !slices.Contains(r.Schemes, httpmsg.Field{In: "query", Name: name}) }
-	values := map[string]bool{}
-	for _, value := range r.sentValues(isBound) {
-		values[value] = true
+	if r.bound != nil {
+		return r.bound
 	}
-	return values
-}
-
-// sentValues returns the strings that the request's query, form or JSON body has under a wanted name.
-func (r *Request) sentValues(isWanted func(name string) bool) (values []string) {
-	var body any
-	var form url.Values
-	if _, parameters, _ := mime.ParseMediaType(r.HTTP.Header.Get("Content-Type")); parameters["boundary"] != "" {
-		// The body is already in memory, and this limit keeps its files off the disk.
-		if parts, err := multipart.NewReader(bytes.NewReader(r.Body), parameters["boundary"]).ReadForm(httpmsg.MaxBody); err == nil {
-			form = parts.Value
-		}
-	} else if !httpmsg.IsJSON(r.HTTP.Header) || json.Unmarshal(r.Body, &body) != nil {
-		form, _ = url.ParseQuery(string(r.Body))
+	r.bound = map[string]bool{}
+	for segment := range strings.SplitSeq(r.HTTP.URL.Path, "/") {
+		r.bound[segment] = true
 	}
-	for _, fields := range []url.Values{r.HTTP.URL.Query(), form} {
-		for name, texts := range fields {
-			if isWanted(name) {
-				values = append(values, texts...)
-			}
+	for field := range r.fields() {
+		if !slices.Contains(r.Schemes, httpmsg.Field{In: "query", Name: field.name}) {
+			r.bound[field.value] = true
 		}
 	}
-	return appendStrings(values, body, isWanted)
-}
-
-// appendStrings appends the strings with a wanted name at any depth of a decoded JSON value.
-func appendStrings(values []string, value any, isWanted func(name string) bool) []string {
-	switch value := value.(type) {
-	case map[string]any:
-		for name, child := range value {
-			if text, ok := child.(string); ok && isWanted(name) {
-				values = append(values, text)
-			}
-			values = appendStrings(values, child, isWanted)
-		}
-	case []any:
-		for _, child := range value {
-			values = appendStrings(values, child, isWanted)
-		}
-	}
-	return values
+	return r.bound
 }
