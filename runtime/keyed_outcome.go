@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"log/slog"
+	"slices"
 	"strings"
 
 	"github.com/onceberg/onceberg/internal/wire/secretname"
@@ -21,7 +22,7 @@ import (
 // The guard knows where Iceberg's operations have secrets, so their outcomes are readable. It can't
 // know that of another API, so those are sealed, and names decide only whether a retry must prove
 // that it comes from the first caller; see package proof. An addition to Iceberg's spec is sealed if
-// it declares a password, or returns a secret that a replay can't load.
+// it declares a password, or returns a new cookie or a secret that a replay can't load.
 
 // isAlwaysSealed reports whether op's responses are sealed whatever they contain. Only other specs
 // describe their keys.
@@ -72,8 +73,11 @@ func (k *keyedRequest) responseToStore(a *attempt) storedResponse {
 	if !k.state.isIceberg {
 		response.Header = outcome.WholeHeader(a.header, k.preset)
 	}
-	if a.state.summarized && a.succeeded {
-		response.isSummary = true
+	response.isSummary = a.state.summarized && a.succeeded
+	if response.isSummary || a.header.Get("Content-Encoding") != "" { // a replay sends other bytes
+		outcome.RemoveDigests(response.Header)
+	}
+	if response.isSummary {
 		response.Body = a.state.summary
 		response.note.WasEmpty = a.encode == nil && a.body.Len() == 0
 		response.note.WasNull = string(bytes.TrimSpace(a.body.Bytes())) == "null"
@@ -100,7 +104,8 @@ func (k *keyedRequest) needsSeal(a *attempt, response *storedResponse) bool {
 		return false
 	}
 	request := k.proofRequest(a.principal.Name())
-	if request.HasSecretHeader(response.Response) || k.state.responses.HasTokenInURL(response.Header) {
+	setsCookie := response.Succeeded && slices.ContainsFunc(response.Header["Set-Cookie"], request.IsNewCookie)
+	if setsCookie || request.HasSecretHeader(response.Response) || k.state.responses.HasTokenInURL(response.Header) {
 		return true
 	}
 	if !request.HasSecretBody(response.Response) {

@@ -1,6 +1,7 @@
 package runtime_test
 
 import (
+	"compress/gzip"
 	"context"
 	"fmt"
 	"io"
@@ -514,6 +515,44 @@ func TestAdditionIsSealedOnlyWithSecret(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAdditionReplaysItsCookie(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		op := newSignUp()
+		op.CheckKey = nil
+		server := newServer(t, func(w http.ResponseWriter, r *http.Request) error {
+			w.Header().Add("Set-Cookie", "session=hidden")
+			return respondWith(200, `{}`)(w, r)
+		}).serveOnly(op)
+		r := request{path: op.Path, key: newKey(), user: "ann", header: bearer("a")}
+		server.send(r).want(200, `{}`)
+		server.wantNoSecretIn(r.key)
+		if got := server.send(r).wantReplay(200, `{}`).Header()["Set-Cookie"]; !slices.Contains(got, "session=hidden") {
+			t.Errorf("replay's cookies = %q, want the session", got)
+		}
+	})
+}
+
+func TestSealedReplayDescribesItsOwnBody(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := newServer(t, func(w http.ResponseWriter, _ *http.Request) error {
+			w.Header()["Content-Type"] = nil // keeps net/http from sniffing one
+			w.Header().Set("Content-Encoding", "gzip")
+			w.Header().Set("Content-Digest", "sha-256=:of the compressed bytes:")
+			compressed := gzip.NewWriter(w)
+			_, _ = io.WriteString(compressed, "<html>")
+			return compressed.Close()
+		}).serveOnly(newSignUp())
+		r := request{path: "/users", key: newKey(), user: "ann", header: bearer("a")}
+		server.send(r)
+		header := server.send(r).wantReplay(200, "<html>").Header()
+		if values, isSet := header["Content-Type"]; !isSet || len(values) > 0 || header.Get("Content-Digest") != "" {
+			t.Errorf("replay's header = %v, want a suppressed Content-Type and no digest", header)
+		}
+	})
 }
 
 func TestAdditionStoresNoTokenFromLocation(t *testing.T) {

@@ -28,6 +28,13 @@ func WholeHeader(header, preset http.Header) http.Header {
 	return whole
 }
 
+// RemoveDigests removes the headers that hold a hash of the body. header may be nil.
+func RemoveDigests(header http.Header) {
+	for _, name := range []string{"Content-Digest", "Content-Md5", "Digest", "Repr-Digest"} {
+		delete(header, name)
+	}
+}
+
 // DeletesCookies reports whether header has cookies, and only deletes them.
 func DeletesCookies(header http.Header) bool {
 	return header["Set-Cookie"] != nil && !slices.ContainsFunc(header["Set-Cookie"], func(line string) bool {

@@ -22,10 +22,18 @@ import (
 // ErrOtherTokens means that a response is only for a retry with the first request's tokens.
 var ErrOtherTokens = errors.New("it was sealed for other credentials")
 
+// noContentType stands for a Content-Type without a value, which keeps net/http from sniffing one. It
+// isn't a valid header name.
+const noContentType = ":no-type"
+
 // Seal returns an outcome in which only o's status is readable. Stored records depend on its format:
 // AES-256-GCM over three lines, which are the kind, the header as a URL query, and the payload.
 func Seal(o *store.Outcome, secret binding.Secret) *store.Outcome {
-	plain := slices.Concat([]byte(string(o.Kind)+"\n"+url.Values(o.Header).Encode()+"\n"), o.Payload)
+	header := url.Values(o.Header).Encode()
+	if values, isSet := o.Header["Content-Type"]; isSet && len(values) == 0 {
+		header += "&" + noContentType
+	}
+	plain := slices.Concat([]byte(string(o.Kind)+"\n"+header+"\n"), o.Payload)
 	sealed := &store.Outcome{Status: o.Status, Header: http.Header{}, Kind: store.KindSealed}
 	sealed.Payload = newCipher(secret.Sum("outcome", strconv.Itoa(o.Status))).Seal(nil, nil, plain, nil)
 	Note{IsWhole: true}.AddTo(sealed)
@@ -44,6 +52,10 @@ func Open(o *store.Outcome, secret binding.Secret) (*store.Outcome, error) {
 	kind, plain, _ := bytes.Cut(plain, []byte("\n"))
 	query, payload, _ := bytes.Cut(plain, []byte("\n"))
 	header, err := url.ParseQuery(string(query))
+	if header.Has(noContentType) {
+		header.Del(noContentType)
+		header["Content-Type"] = nil
+	}
 	return &store.Outcome{Status: o.Status, Header: http.Header(header), Kind: store.Kind(kind), Payload: payload}, err
 }
 

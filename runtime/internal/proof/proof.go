@@ -101,13 +101,10 @@ func (r *Request) signsIn(name string, values []string) bool {
 // matters.
 func (r *Request) isNeededCookie(line string) bool {
 	cookie, err := http.ParseSetCookie(line)
-	if err != nil {
-		return !r.isSignedIn()
-	}
-	sent, err := r.HTTP.Cookie(cookie.Name)
-	isRenewal := err == nil && sent.Value == cookie.Value
 	switch {
-	case cookie.Value == "" || isRenewal:
+	case err != nil:
+		return !r.isSignedIn()
+	case !r.IsNewCookie(line):
 		return false
 	case slices.Contains(r.Policy.SecretHeaders, "Set-Cookie"):
 		return true
@@ -115,6 +112,17 @@ func (r *Request) isNeededCookie(line string) bool {
 		return false
 	}
 	return cookie.HttpOnly || secretname.IsSession(cookie.Name) || secretname.IsProperty([]byte(cookie.Name))
+}
+
+// IsNewCookie reports whether a Set-Cookie line neither deletes a cookie nor renews the request's.
+func (r *Request) IsNewCookie(line string) bool {
+	cookie, err := http.ParseSetCookie(line)
+	if err != nil {
+		return true
+	}
+	sent, err := r.HTTP.Cookie(cookie.Name)
+	isRenewal := err == nil && sent.Value == cookie.Value
+	return cookie.Value != "" && !isRenewal
 }
 
 // PublicHeader returns the part of a response's header that a retry gets without proof.
