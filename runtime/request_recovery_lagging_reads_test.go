@@ -108,52 +108,48 @@ func TestUnchangedObjectAllowsOverwriteOnlyWithConsistentReads(t *testing.T) {
 	}
 }
 
-func TestPurgeAfterFailedRead(t *testing.T) {
+// Without a load before a drop, nothing shows which table the client meant. Another client may have
+// renamed an older table to its name since.
+func TestDropAfterFailedReadDoesNotRunAgain(t *testing.T) {
 	t.Parallel()
-	for name, c := range map[string]struct {
-		isNew      bool
-		readStatus int // after the first attempt
-		want       int
-	}{
-		"outage has ended":   {false, 200, 204},
-		"table never loads":  {false, 500, 204},
-		"name has new table": {true, 200, 500},
-		"reads are limited":  {false, 429, 503},
-	} {
+	for _, readStatus := range []int{200, 404, 500} {
 		synctest.Test(t, func(t *testing.T) {
 			o, catalog := protectedCatalog(t, tableOf("u", 1, ""))
 			catalog.readStatus = 500
 			drop := request{method: http.MethodDelete, path: tablePath + "?purgeRequested=true", key: newKey()}
 			o.send(drop).want(500, "{}")
-			if c.isNew {
-				catalog.table = tableOf("new", time.Now().UnixMilli(), "")
-			}
 			sleep(3 * time.Second)
-			catalog.status, catalog.readStatus = 204, c.readStatus
-			if got := o.send(drop); got.Code != c.want || (catalog.runs == 2) != (c.want == 204) {
-				t.Errorf("%s: retry returned %d %s after %d runs, want %d", name, got.Code, got.Body, catalog.runs, c.want)
+			catalog.table = tableOf("other", 1, "")
+			catalog.status, catalog.readStatus = 204, readStatus
+			if got := o.send(drop); got.Code != 500 || catalog.runs != 1 {
+				t.Errorf("load returns %d: retry returned %d %s after %d runs, want 500 after 1", readStatus, got.Code, got.Body, catalog.runs)
 			}
+			drop.key = newKey() // a corrupt table can still be dropped
+			o.send(drop).want(204, "")
 		})
 	}
 }
 
-// The subrequest right after the attempt shows that the table is gone. So an older table of that
-// name is another table.
-func TestDropSparesTableThatReusedName(t *testing.T) {
+// A handler that writes nothing reports a success, which the guard checks even if its first load
+// failed.
+func TestSilentDropAfterFailedRead(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		o, catalog := protectedCatalog(t, tableOf("other", 1, ""))
-		catalog.readStatus = 500
-		o.http = runtime.Protect(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if catalog.ServeHTTP(w, r); r.Method == http.MethodDelete {
-				catalog.readStatus = 404
+	for readStatus, want := range map[int]int{200: 500, 404: 200, 500: 500} {
+		synctest.Test(t, func(t *testing.T) {
+			o, catalog := protectedCatalog(t, tableOf("u", 1, ""))
+			catalog.readStatus = 500
+			o.http = runtime.Protect(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if r.Method == http.MethodDelete {
+					catalog.readStatus = readStatus
+					return
+				}
+				catalog.ServeHTTP(w, r)
+			}), o.guard)
+			if got := o.send(request{method: http.MethodDelete, path: tablePath, key: newKey()}); got.Code != want {
+				t.Errorf("load returns %d: drop returned %d %s, want %d", readStatus, got.Code, got.Body, want)
 			}
-		}), o.guard)
-		drop := request{method: http.MethodDelete, path: tablePath, key: newKey()}
-		o.send(drop).want(500, "{}")
-		catalog.readStatus = 200
-		o.wantReport(drop, 500, "unsafe-to-repeat", runtime.EventUnknown)
-	})
+		})
+	}
 }
 
 // Any empty table accepts a first append that requires no UUID.

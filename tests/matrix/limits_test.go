@@ -111,23 +111,31 @@ var limits = []*limit{
 		witness: "http/defaults/group-gzip/register-table/java1.12/500-after/reads-lag-renamed",
 		covers: func(c cell) bool {
 			isLostAfterChange := c.fault.inHandler != nil && strings.HasSuffix(c.fault.name, "-after")
-			isHidden := oneOf(c.event.name, "reads-lag-renamed reads-lag-name-reused") || c.event.name == "outage-name-reused" && c.op.route.kind == namespaces
+			isHidden := oneOf(c.event.name, "reads-lag-renamed reads-lag-name-reused")
 			return !c.setup.isTransactional && isLostAfterChange && isHidden
 		},
 	},
 	{
 		reason: "after a crash, a timeout or a slow rollback, the drop of a namespace does not run again: no UUID shows that it is still the same",
 		harm:   blocked, mayExceedControl: true,
-		witness: "echo4/defaults/pre-bare/drop-namespace/java1.12/crash-before/outage",
+		witness: "echo4/defaults/pre-bare/drop-namespace/java1.12/crash-before/outage-begins",
 		covers: func(c cell) bool {
 			isRolledBack := c.backend.hasTransactions() && oneOf(c.fault.name, "disconnect-before disconnect-after crash-after deadline-after slow-after")
 			return c.ours.hasKey && c.op.name == "drop-namespace" && (isRolledBack || oneOf(c.fault.name, "crash-before deadline-before slow-before"))
 		},
 	},
 	{
+		reason: "no load has shown the object before a drop that fails; another one may have its name by the retry, so the drop does not run again",
+		harm:   blocked, mayExceedControl: true,
+		witness: "echo4/defaults/router-stock/drop-table/java1.11/panic-before/outage",
+		covers: func(c cell) bool {
+			return c.ours.hasKey && isDrop(c.op) && oneOf(c.event.name, "outage first-read-fails never-loads reads-lag-far")
+		},
+	},
+	{
 		reason: "http.TimeoutHandler hides the end of a slow drop; a second run must not overlap it, and a missing object is no proof",
 		harm:   blocked, mayExceedControl: true,
-		witness: "http-first/defaults/router-gzip/drop-view/java1.11/slow-before/outage",
+		witness: "http-first/defaults/router-gzip/drop-view/java1.11/slow-before/outage-begins",
 		covers:  func(c cell) bool { return c.ours.hasKey && c.op.route.method == "DELETE" && c.hidesHandler() },
 	},
 	{
@@ -175,7 +183,7 @@ var limits = []*limit{
 	{
 		reason: "a store that ignores NoTakeover overwrites the evidence of a lost attempt, so a request that must not run twice does not run again",
 		harm:   blocked, mayExceedControl: true,
-		witness: "echo5/smallest-store/handler-gzip/drop-view/java1.11/crash-before/outage",
+		witness: "echo5/smallest-store/handler-gzip/drop-view/java1.11/crash-before/outage-begins",
 		covers:  func(c cell) bool { return c.ours.counts[unplannedTakeovers] > 0 },
 	},
 	{

@@ -108,9 +108,7 @@ func TestRecoveryDespiteReads(t *testing.T) {
 	for _, name := range []string{
 		"echo4/defaults/router-stock/append/java1.12/500-after/reads-lag-far",
 		"echo4/defaults/router-stock/drop-table/java1.12/crash-before/reads-lag-far",
-		"echo4/defaults/router-stock/drop-namespace/java1.12/500-before/outage",
-		"http/defaults/router-bare/drop-table/java1.11/500-before/outage",
-		"http/defaults/router-bare/drop-view/java1.12/500-before/never-loads",
+		"http/defaults/router-bare/drop-table/java1.11/500-before/outage-begins",
 		"http/defaults/router-bare/append/duckdb/lost-after/reads-lag",
 		"proxy/defaults/memory/drop-table/duckdb/500-before/first-read-fails",
 		"proxy/defaults/memory/drop-table/duckdb/500-before/outage-begins",

@@ -48,8 +48,6 @@ func (r *Recovery) inspect(h *History) (found Finding) {
 		found.Read = r.Subrequests.GetPatiently(path).Result
 	} else if first := preImageOf(h); first.before != "" {
 		found = r.inspectObject(h, first)
-	} else if r.isDrop() && first.start != 0 {
-		found = r.inspectUnseenDrop(h, first)
 	}
 	found.Overwrites = !slices.Contains([]iceberg.Effect{iceberg.Create, iceberg.Drop, iceberg.Rename}, r.Rule.Effect) && !r.isSafeToRepeat()
 	found.Unverified = isLossUnverified(h)

@@ -103,8 +103,7 @@ func isLossUnverified(h *History) bool {
 }
 
 // preImage describes the state when the first attempt started, and is stored in store.Claim.Audit.
-// If the object wasn't loaded before the attempt, a later subrequest may fill it in; see
-// same_object.go.
+// For a commit, the subrequest after a failure fills it in; see same_object.go.
 type preImage struct {
 	start  int64  // Unix milliseconds, by the node's clock
 	before string // see fingerprint
@@ -145,11 +144,7 @@ func (r *Recovery) TakePreImage(h *History, mayPrecedeAuthentication bool) {
 		path, _ := r.objectPaths()
 		r.before = r.Subrequests.Get(path)
 	}
-	first := preImage{r.Settings.Now().UnixMilli(), r.fingerprint(h, r.before), fileDigest(h, r.before)}
-	if failsToLoad(r.before) {
-		first.file = unreadableFile
-	}
-	h.audit = first.String()
+	h.audit = preImage{r.Settings.Now().UnixMilli(), r.fingerprint(h, r.before), fileDigest(h, r.before)}.String()
 }
 
 // mayLoadFirst reports whether, as far as the guard knows, a subrequest can precede the attempt

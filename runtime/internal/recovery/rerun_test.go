@@ -89,8 +89,13 @@ func TestRerunOfDrop(t *testing.T) {
 	for name, test := range map[string]rerunCase{
 		"a slow drop leaves a table that predates it": {
 			op: dropTable, attempt: slowFailure,
-			loads: loadSequence{before: loadFails, after: loadFails, retry: oldTable},
+			loads: loadSequence{before: oldTable, after: loadFails, retry: oldTable},
 			want:  verdict.Run,
+		},
+		"an older table may have taken the name during an outage": {
+			op: dropTable, attempt: quickFailure,
+			loads: loadSequence{before: loadFails, after: loadFails, retry: oldTable},
+			want:  verdict.StateUnknown,
 		},
 		"a new table is replaced by an older one": {
 			op: dropTable, attempt: quickFailure,
@@ -102,34 +107,24 @@ func TestRerunOfDrop(t *testing.T) {
 			loads: loadSequence{before: loadFails, after: loadFails, retry: oldTable},
 			want:  verdict.StateUnknown,
 		},
-		"loads keep failing for two seconds": {
-			op: dropTable, attempt: quickFailure, pause: 2 * time.Second,
+		"loads keep failing": {
+			op: dropTable, attempt: quickFailure, pause: time.Minute,
 			loads: loadSequence{before: loadFails, after: loadFails, retry: loadFails},
-			want:  verdict.Run,
+			want:  verdict.StateUnknown,
 		},
-		"loads fail only briefly": {
-			op: dropNamespace, attempt: quickFailure,
-			loads: loadSequence{before: loadFails, after: loadFails, retry: loadFails},
-			want:  verdict.TryLater,
-		},
-		"loads keep timing out": {
-			op: dropTable, attempt: quickFailure, pause: 2 * time.Second,
-			loads: loadSequence{before: loadTimesOut, after: loadTimesOut, retry: loadTimesOut},
-			want:  verdict.TryLater,
-		},
-		"the load before the drop is only throttled": {
-			op: dropTable, attempt: quickFailure, pause: 2 * time.Second,
-			loads: loadSequence{before: loadResult{status: 429}, after: loadFails, retry: loadFails},
+		"loads start to time out during the drop": {
+			op: dropTable, attempt: quickFailure, pause: time.Minute,
+			loads: loadSequence{before: oldTable, after: loadTimesOut, retry: loadTimesOut},
 			want:  verdict.TryLater,
 		},
 		"the namespace exists after an outage": {
 			op: dropNamespace, attempt: quickFailure,
-			loads: loadSequence{before: loadFails, after: loadFails, retry: anyNamespace},
+			loads: loadSequence{before: anyNamespace, after: loadFails, retry: anyNamespace},
 			want:  verdict.Run,
 		},
 		"the namespace exists after an outage and a slow drop": {
 			op: dropNamespace, attempt: slowFailure,
-			loads: loadSequence{before: loadFails, after: loadFails, retry: anyNamespace},
+			loads: loadSequence{before: anyNamespace, after: loadFails, retry: anyNamespace},
 			want:  verdict.StateUnknown,
 		},
 		"the namespace is dropped and recreated": {
@@ -137,14 +132,9 @@ func TestRerunOfDrop(t *testing.T) {
 			loads: loadSequence{before: anyNamespace, after: noObject, retry: anyNamespace},
 			want:  verdict.StateUnknown,
 		},
-		"stale reads hide the namespace until the retry": {
+		"the namespace was missing before the drop": {
 			op: dropNamespace, attempt: quickFailure,
 			loads: loadSequence{before: noObject, after: noObject, retry: anyNamespace},
-			want:  verdict.Run,
-		},
-		"a stale read is followed by a denied one": {
-			op: dropNamespace, attempt: quickFailure,
-			loads: loadSequence{before: noObject, after: loadResult{status: 403}, retry: anyNamespace},
 			want:  verdict.StateUnknown,
 		},
 	} {

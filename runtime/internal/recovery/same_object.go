@@ -11,25 +11,11 @@ import (
 	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/internal/subrequest"
-	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
-// This file determines whether a name still refers to the same object when that object wasn't
-// loaded before the first attempt. The load before a drop can fail or be stale, and commits have no
-// such load. The first later subrequest stands in for it, provided that its object is older than
-// the attempt.
-
-// These sentinels replace a digest in preImage.
-const (
-	// unreadableFile means that no subrequest has been able to load the object yet.
-	unreadableFile = "unreadable"
-	// goneObject means that after the attempt, the name was free or referred to a new object.
-	goneObject = "gone"
-)
-
-// shortOutage is how long loads must keep failing before their object counts as corrupt. It is well
-// below the five seconds in which the Java client exhausts its retries on 503.
-const shortOutage = 2 * time.Second
+// This file determines whether a name still refers to the same object. Commits have no load before
+// the first attempt, so the subrequest right after it stands in, provided that its table is older
+// than the attempt.
 
 // isDrop reports whether the request drops a namespace, table or view. Clients retry these even
 // without a key.
@@ -38,44 +24,11 @@ func (r *Recovery) isDrop() bool {
 	return isDelete && slices.Contains([]iceberg.Kind{iceberg.Namespace, iceberg.Table, iceberg.View}, r.Rule.Kind)
 }
 
-// failsToLoad reports whether the server was unable to load an object. A 429 or a timeout says
-// nothing about the object.
-func failsToLoad(found subrequest.Response) bool {
-	return found.Result == verdict.ReadFailed && found.Status != http.StatusTooManyRequests && !found.HasTimedOut
-}
-
 // isVersionBefore reports whether a table was last updated before start, in Unix milliseconds. If
 // so, and the load before the attempt returned a different version, that load was stale.
 func isVersionBefore(table subrequest.Response, start int64) bool {
 	updated, err := strconv.ParseInt(string(httpmsg.SplitObject(table.Object["metadata"])["last-updated-ms"]), 10, 64)
 	return err == nil && updated < start
-}
-
-// inspectUnseenDrop is like inspectObject for a drop whose object hasn't been loaded yet.
-func (r *Recovery) inspectUnseenDrop(h *History, first preImage) (found Finding) {
-	path, _ := r.objectPaths()
-	sentAt := r.Settings.Now() // a slow subrequest must not count toward the outage
-	now := r.Subrequests.GetPatiently(path)
-	found.Read = now.Result
-	start := time.UnixMilli(first.start)
-	// A namespace has no timestamp, but catalogs drop only empty namespaces.
-	isOld := r.Rule.Kind == iceberg.Namespace || iceberg.ExistedBefore(now.Object["metadata"], start)
-	fingerprint := r.fingerprint(h, now)
-	hasVanished := now.Result == verdict.ReadMissing && first.file == unreadableFile
-
-	switch {
-	case fingerprint != "" && isOld:
-		found.Trace = verdict.Unchanged
-		if isCommitted(now.Object) {
-			found.Trace = verdict.SameFile
-		}
-		replacePreImage(h, preImage{first.start, fingerprint, fileDigest(h, now)})
-	case fingerprint != "", hasVanished:
-		replacePreImage(h, preImage{start: first.start, before: goneObject})
-	case failsToLoad(now) && first.file == unreadableFile && sentAt.Sub(start) >= shortOutage:
-		found.Trace = verdict.NeverLoads
-	}
-	return found
 }
 
 // unboundChanges returns the changes in a commit that a new table of the same name would also

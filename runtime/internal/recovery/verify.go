@@ -58,18 +58,29 @@ func (r *Recovery) verifyChange(h *History, a Attempt, facts verdict.FailureFact
 	}
 
 	found := r.inspect(h)
+	if a.IsSilent && r.isDrop() && preImageOf(h).before == "" {
+		found.Evidence = r.inspectUnseenDrop()
+	}
 	facts.IsSilent = a.Succeeded
 	facts.MayStillRun = a.MayStillRun
 	facts.SafeToRepeat = r.isSafeToRepeat()
 	facts.Evidence = found.Evidence
-	if r.isDrop() {
-		wasNeverSeen := found.Read == verdict.ReadMissing && r.before.Result == verdict.ReadMissing
-		facts.IsUncheckedDrop = found.Read == verdict.ReadFailed || wasNeverSeen
-	}
+	facts.IsUncheckedDrop = r.isDrop() && found.Read == verdict.ReadFailed
 
 	// This matters after a success too, because it isn't stored unless the change is durable.
 	h.isUnverified = facts.LeavesUnverified()
 	return Decision{verdict.AfterFailure(facts), found.Success}
+}
+
+// inspectUnseenDrop checks the implicit success of a drop whose object wasn't loaded beforehand.
+// Any object with that name may be the one that the handler should have dropped.
+func (r *Recovery) inspectUnseenDrop() verdict.Evidence {
+	path, _ := r.objectPaths()
+	found := verdict.Evidence{Read: r.Subrequests.GetPatiently(path).Result}
+	if found.Read == verdict.ReadFound {
+		found.Trace = verdict.Unchanged
+	}
+	return found
 }
 
 // ShowsSuccess reports whether a subrequest confirms the change that the handler reported in a. h

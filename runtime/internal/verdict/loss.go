@@ -64,16 +64,11 @@ const (
 	RuledOut
 	// Unchanged means that the object of a drop, rename or similar request is the same as before
 	// the attempt. Only the part that the request would destroy is compared. For a table drop or
-	// rename that is the UUID, so a concurrent commit doesn't count as a change. If a drop's object
-	// wasn't loaded before the attempt, it counts as unchanged unless its metadata shows that it
-	// was created since.
+	// rename that is the UUID, so a concurrent commit doesn't count as a change.
 	Unchanged
 	// SameFile is like Unchanged for a table or view drop, but the metadata file is also the same
-	// as before the attempt. If the earlier subrequest failed or was stale, the object's age
-	// decides.
+	// as before the attempt. If the earlier subrequest was stale, the object's age decides.
 	SameFile
-	// NeverLoads means that a drop's object could not be loaded before the attempt or since.
-	NeverLoads
 )
 
 // showsNoChange reports whether the attempt had not been applied as of the loaded state.
@@ -142,11 +137,6 @@ func AfterLoss(f LossFacts) Verdict {
 	// re-registered its file since, but a client without a key would retry the drop too.
 	case f.Trace == SameFile:
 		return Verdict{Action: Run, Reason: "same-metadata-file"}
-
-	// A corrupt table never loads but must still be droppable. A new table of the same name would
-	// load.
-	case f.Trace == NeverLoads:
-		return Verdict{Action: Run, Reason: "object-never-loads"}
 
 	// A later subrequest may be conclusive, so deciding now could be needlessly unsafe or final.
 	case f.Read == ReadFailed:
@@ -268,8 +258,7 @@ type FailureFacts struct {
 	MayStillRun bool
 	// IsCommit is true for a table commit.
 	IsCommit bool
-	// IsUncheckedDrop is true for a drop whose object is unreadable, or was already missing before
-	// the attempt.
+	// IsUncheckedDrop is true for a drop whose object is unreadable right after the attempt.
 	IsUncheckedDrop bool
 	// SafeToRepeat is as in LossFacts.
 	SafeToRepeat bool

@@ -26,15 +26,13 @@ func anyEvidence(c *chooser, kind request) (e Evidence) {
 	case commitWithFiles, otherCommit:
 		traces = append(traces, FilesInUse, NotInHistory)
 	case change:
-		traces = append(traces, Unchanged, SameFile, NeverLoads)
+		traces = append(traces, Unchanged, SameFile)
 	}
 	switch e.Trace = pick(c, traces...); e.Trace {
 	case NoProof, FilesInUse:
 		e.Read = pick(c, allReads...)
 	case ResultShown, RuledOut:
 		e.Read = pick(c, ReadFound, ReadMissing, ReadUnsupported) // Config.Reconcile needs no subrequest
-	case NeverLoads:
-		e.Read = ReadFailed
 	default:
 		e.Read = ReadFound
 	}
@@ -64,7 +62,7 @@ type lossSituation struct {
 func anyLoss(c *chooser) (s lossSituation) {
 	kind := pick(c, opaque, creation, commitWithFiles, otherCommit, change, scanPlan)
 	s.Evidence, s.SafeToRepeat = anyEvidence(c, kind), anySafety(c, kind)
-	s.Overwrites = !s.SafeToRepeat && (kind == otherCommit || kind == change && !isOneOf(s.Trace, SameFile, NeverLoads) && c.either())
+	s.Overwrites = !s.SafeToRepeat && (kind == otherCommit || kind == change && s.Trace != SameFile && c.either())
 	s.hasHook = c.either()
 	s.hookRejects = s.hasHook && c.either()
 	if kind == opaque {
@@ -101,7 +99,6 @@ func TestAfterLoss(t *testing.T) {
 				"the drop meets the same metadata file, and would otherwise fail for good after each crash": func(s situation) bool {
 					return s.Trace == SameFile
 				},
-				"a damaged table must still be dropped": func(s situation) bool { return s.Trace == NeverLoads },
 				"if an old read hides a rename or a creation, the second run fails unless a rival has freed the name": func(s situation) bool {
 					return looksNotApplied(s.Evidence) && !s.Overwrites
 				},
@@ -120,7 +117,7 @@ func TestAfterLoss(t *testing.T) {
 		{
 			promise: "rule 2: no request runs again without proof if Config.RefuseRerun refuses it, or while a later read may bring proof",
 			isBroken: func(s situation, v Verdict) bool {
-				return runs(v) && (s.hookRejects || s.Read == ReadFailed) && !looksNotApplied(s.Evidence) && !isOneOf(s.Trace, SameFile, NeverLoads)
+				return runs(v) && (s.hookRejects || s.Read == ReadFailed) && !looksNotApplied(s.Evidence) && s.Trace != SameFile
 			},
 		},
 		{
@@ -189,7 +186,7 @@ func TestAfterFailure(t *testing.T) {
 		f.Evidence, f.SafeToRepeat, f.IsCommit = anyEvidence(c, kind), anySafety(c, kind), kind == otherCommit
 		f.IsSilent, f.IsSlow = c.either(), c.either()
 		f.MayStillRun = !f.IsSilent && c.either()
-		f.IsUncheckedDrop = kind == change && isOneOf(f.Read, ReadFailed, ReadMissing) && c.either()
+		f.IsUncheckedDrop = kind == change && f.Read == ReadFailed && c.either()
 		return f
 	}
 
