@@ -244,10 +244,14 @@ func TestLostCommit(t *testing.T) {
 				lost := lose(proxy)
 				claim := newClaim()
 				runs, undone := 0, 0
+				var callbackErrors []error
 				rec, err := remote.Transact(t.Context(), claim, func(ctx context.Context) (store.Outcome, store.Decision, error) {
 					runs++
 					sqlstore.OnRollback(ctx, func() { undone++ })
-					return successOutcome(), store.Commit, deposit(ctx, sqlstore.DB(ctx, remote.Base()), "a")
+					return successOutcome(), store.Commit, sqlstore.DB(ctx, remote.Base()).RunInTx(ctx, nil, func(ctx context.Context, tx bun.Tx) error {
+						sqlstore.OnCommit(ctx, func() { callbackErrors = append(callbackErrors, ctx.Err()) })
+						return deposit(ctx, tx, "a")
+					})
 				})
 				<-lost
 				if rec != nil || err != nil {
@@ -255,6 +259,9 @@ func TestLostCommit(t *testing.T) {
 				}
 				if n := balance(t, s, "a"); n != 1 {
 					t.Errorf("the mutation was applied %d times, want 1", n)
+				}
+				if !slices.Equal(callbackErrors, []error{nil}) {
+					t.Errorf("the OnCommit callbacks' contexts had the errors %v, want one live context", callbackErrors)
 				}
 				if undone != runs-1 {
 					t.Errorf("%d of %d runs were undone, want all but 1", undone, runs)

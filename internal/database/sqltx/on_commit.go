@@ -26,9 +26,16 @@ func (t *Tx) addCommitCallback(f func()) bool {
 	return true
 }
 
-// runCommitCallbacks calls the functions from OnCommit if t has committed. t may be nil.
+// runCommitCallbacks calls the functions from OnCommit if t has committed, and then cancels BEGIN's
+// context. t may be nil.
 func (t *Tx) runCommitCallbacks() {
-	if t == nil || t.result != Committed {
+	if t == nil {
+		return
+	}
+	if t.hasBegun.Load() {
+		defer t.abort() // close has already freed the connection
+	}
+	if t.result != Committed {
 		return
 	}
 	t.mu.Lock()
