@@ -26,6 +26,27 @@ func (t *Tx) addCommitCallback(f func()) bool {
 	return true
 }
 
+// commitMark counts the callbacks and writes that preceded a savepoint.
+type commitMark struct{ callbacks, writes int }
+
+// newCommitMark returns the mark for a new savepoint. The caller must hold savepoints.mu.
+func (t *Tx) newCommitMark() commitMark {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return commitMark{callbacks: len(t.onCommit), writes: t.savepoints.writes}
+}
+
+// dropCallbacksSince unregisters the callbacks that followed a savepoint that was rolled back. If
+// nothing tried to write since then, as when a deferred Rollback ends a read, they belong to earlier
+// changes and stay. The caller must hold savepoints.mu.
+func (t *Tx) dropCallbacksSince(mark commitMark) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.savepoints.writes > mark.writes {
+		t.onCommit = t.onCommit[:min(mark.callbacks, len(t.onCommit))]
+	}
+}
+
 // runCommitCallbacks calls the functions from OnCommit if t has committed, and then cancels BEGIN's
 // context. t may be nil.
 func (t *Tx) runCommitCallbacks() {

@@ -72,6 +72,7 @@ func (t *Tx) AnnounceStatement() {
 	defer t.savepoints.mu.Unlock()
 	t.savepoints.undoCancelled()
 	t.savepoints.noteStatement(nil)
+	t.savepoints.writes++
 }
 
 // startsRollback matches the statements that an aborted transaction still accepts, such as ROLLBACK
@@ -93,6 +94,9 @@ func (t *Tx) admit(s *statement) error {
 	// A rejected statement counts too, because its caller may mistake the wrapped error for its own
 	// and ignore it.
 	t.savepoints.noteStatement(s.owner)
+	if isWrite(t.pool.Dialect, s.query) || hasLaterWrite(t.pool.Dialect, s.query) {
+		t.savepoints.writes++
+	}
 	if t.errors.suspect.Load() != nil && !startsRollback.MatchString(s.query) {
 		if err := t.checkUsable(); err != nil {
 			return t.refuseStatement(s, t.refusal(err))

@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/onceberg/onceberg/store"
+	"github.com/onceberg/onceberg/store/sqlstore"
 	"github.com/onceberg/onceberg/store/sqlstore/pgxtx"
 )
 
@@ -97,6 +98,32 @@ func TestHandlerTransactionJoins(t *testing.T) {
 			}
 			wantRows(t.Context(), t, pool, 10)
 		})
+	}
+}
+
+// indirectWrites insert a row without a query that starts with INSERT.
+var indirectWrites = map[string]func(context.Context, pgx.Tx) error{
+	"batch": func(ctx context.Context, tx pgx.Tx) error {
+		var batch pgx.Batch
+		batch.Queue("SELECT 1")
+		batch.Queue("INSERT INTO namespaces VALUES ('a')")
+		return tx.SendBatch(ctx, &batch).Close()
+	},
+	"CopyFrom": func(ctx context.Context, tx pgx.Tx) error {
+		_, err := tx.CopyFrom(ctx, pgx.Identifier{"namespaces"}, []string{"name"}, pgx.CopyFromRows([][]any{{"a"}}))
+		return err
+	},
+}
+
+func TestRollbackOfIndirectWriteDropsOnCommit(t *testing.T) {
+	pool := newPool(t)
+	records := must(openRecords(t.Context(), pool))
+	for name, write := range indirectWrites {
+		wantError(t, records.RunInTransaction(t.Context(), func(ctx context.Context) error {
+			tx := must(pgxtx.Join(pool).Begin(ctx))
+			sqlstore.OnCommit(ctx, func() { t.Errorf("%s: the callback ran for a row that was rolled back", name) })
+			return errors.Join(write(ctx, tx), tx.Rollback(ctx))
+		}), nil)
 	}
 }
 

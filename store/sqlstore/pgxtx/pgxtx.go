@@ -143,7 +143,7 @@ func (q querier) SendBatch(ctx context.Context, batch *pgx.Batch) pgx.BatchResul
 }
 
 func (q querier) CopyFrom(ctx context.Context, table pgx.Identifier, columns []string, rows pgx.CopyFromSource) (int64, error) {
-	conn, err := q.conn(ctx, "")
+	conn, err := q.conn(ctx, "COPY")
 	if err != nil {
 		return 0, err
 	}
