@@ -34,9 +34,10 @@
 // Wait for all of them to finish before mapping the error to an HTTP status.
 //
 // A goroutine that outlives the mutation should use Join with context.WithoutCancel. Its statements
-// run on the pool after a commit and fail after a rollback, and an unfinished nested transaction is
-// rolled back. With DB, the commit waits only for writes that were already issued, so an unfinished
-// RunInTx fails the mutation. In both cases, rejected statements are logged.
+// run on the pool after a commit and fail after a rollback, and an unfinished nested transaction
+// fails the mutation if it has written. With DB, the commit waits only for writes that were already
+// issued, so an unfinished RunInTx fails the mutation too. In both cases, rejected statements are
+// logged.
 //
 // In bun hooks, event.DB and query.DB() refer to the pool rather than the transaction. On SQLite, a
 // hook that uses them during the transaction deadlocks until its context ends.

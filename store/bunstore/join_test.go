@@ -183,8 +183,8 @@ func TestJoinedPoolUsagePatterns(t *testing.T) {
 				_, err := prepared.ExecContext(ctx)
 				return err
 			},
-			"transaction without an end": func(ctx context.Context) error {
-				return errors.Join(addNote(ctx, n.joined, "ab"), addNote(ctx, begin(ctx), "x"))
+			"transaction without a write or an end": func(ctx context.Context) error {
+				return errors.Join(addNote(ctx, n.joined, "ab"), begin(ctx).QueryRowContext(ctx, "SELECT 1").Scan(new(int)))
 			},
 			"overlapping transactions": func(ctx context.Context) error {
 				first, second := begin(ctx), begin(ctx)

@@ -2,12 +2,14 @@ package bunstore_test
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/onceberg/onceberg/store"
+	"github.com/onceberg/onceberg/store/bunstore"
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
@@ -90,6 +92,43 @@ func TestOnCommit(t *testing.T) {
 		}
 		if want := []int{2, -1, -1}; !slices.Equal(seen, want) {
 			t.Errorf("callbacks saw the balances %v, want %v", seen, want)
+		}
+	})
+}
+
+// On a pool, a goroutine could still commit such a transaction after the response.
+func TestUnfinishedWriteOnJoinPreventsCommit(t *testing.T) {
+	onEach(t, func(t *testing.T, d database) {
+		s, _ := d.openMigrated(t)
+		createAccounts(t, s)
+		joined := bunstore.Join(s.Base().DB)
+		defer joined.Close()
+		for _, test := range []struct {
+			statement           string
+			cancels, wantsError bool
+		}{
+			{statement: "UPDATE account SET balance = 7", wantsError: true},
+			{statement: "UPDATE account SET balance = 7", cancels: true},
+			{statement: "UPDATE account SET balance = 7 WHERE balance < 0"},
+			{statement: "UPDATE account SET no_such_column = 7"},
+			{statement: "SELECT 1"},
+		} {
+			var tx *sql.Tx
+			_, err := s.Transact(t.Context(), newClaim(), func(ctx context.Context) (_ store.Outcome, _ store.Decision, err error) {
+				ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+				t.Cleanup(cancel)
+				if test.cancels {
+					defer cancel()
+				}
+				if tx, err = joined.BeginTx(ctx, nil); err == nil {
+					_, _ = tx.ExecContext(ctx, test.statement)
+				}
+				return successOutcome(), store.Commit, err
+			})
+			_ = tx.Rollback()
+			if (err != nil) != test.wantsError || balance(t, s, "a") == 7 {
+				t.Errorf("%+v: Transact() = %v, and the balance is %d", test, err, balance(t, s, "a"))
+			}
 		}
 	})
 }

@@ -50,6 +50,9 @@ func (t *Tx) execute(ctx context.Context, owner *Savepoint, query string, run fu
 		s.result, err = run(t.tx.Tx)
 		err = t.finish(ctx, err)
 	}
+	if err == nil && owner != nil {
+		owner.noteSuccess(&s)
+	}
 	t.logStatement(&s, err)
 	return err
 }

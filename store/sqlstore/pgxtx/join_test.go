@@ -3,6 +3,7 @@ package pgxtx_test
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
@@ -124,6 +125,19 @@ func TestRollbackOfIndirectWriteDropsOnCommit(t *testing.T) {
 			sqlstore.OnCommit(ctx, func() { t.Errorf("%s: the callback ran for a row that was rolled back", name) })
 			return errors.Join(write(ctx, tx), tx.Rollback(ctx))
 		}), nil)
+	}
+}
+
+func TestUnfinishedIndirectWritePreventsCommit(t *testing.T) {
+	pool := newPool(t)
+	records := must(openRecords(t.Context(), pool))
+	for name, write := range indirectWrites {
+		err := records.RunInTransaction(t.Context(), func(ctx context.Context) error {
+			return write(ctx, must(pgxtx.Join(pool).Begin(ctx)))
+		})
+		if err == nil || !strings.Contains(err.Error(), "unfinished") {
+			t.Errorf("%s: RunInTransaction() = %v, want an error about the unfinished transaction", name, err)
+		}
 	}
 }
 
