@@ -42,7 +42,7 @@ func (x *exchange) runWithoutKey() error {
 		if x.state.body != nil { // Config.Authorize consumed it
 			x.setRequest(x.requestWithContext(ctx))
 		}
-		return x.handler(x.w, x.r)
+		return x.callUnbuffered(x.w, x.r)
 	}
 
 	// If the guard needs no copy of the body, the handler can stream it.
@@ -112,13 +112,30 @@ func (x *exchange) runBuffered(ctx context.Context) *attempt {
 // runUnbuffered lets the handler write directly to the client, so that it can stream.
 func (x *exchange) runUnbuffered(ctx context.Context) error {
 	w := &lateWriter{responseWriter: responseWriter{ResponseWriter: x.w}, ctx: ctx, x: x}
-	if err := x.handler(w, x.requestWithContext(ctx)); err != nil {
+	if err := x.callUnbuffered(w, x.requestWithContext(ctx)); err != nil {
 		return err
 	}
 	if w.started || w.hasPassedError {
 		return nil
 	}
 	return x.misleadingResponse(ctx, 0)
+}
+
+// callUnbuffered calls the handler, and then its OnCommit callbacks if it succeeded. w is x.w, or a
+// lateWriter around it.
+func (x *exchange) callUnbuffered(w http.ResponseWriter, r *http.Request) error {
+	x.onCommit.Hold()
+	if err := x.handler(w, r); err != nil {
+		return err
+	}
+
+	late, _ := w.(*lateWriter)
+	hasPassedError := late != nil && late.hasPassedError
+	hasGivenUp := !x.w.started && r.Context().Err() != nil
+	if !hasPassedError && !hasGivenUp {
+		x.runCommitCallbacks(x.w.status)
+	}
+	return nil
 }
 
 // lateWriter drops a 200 written after ctx is done, unless a body follows; see mayBeImplicit200.

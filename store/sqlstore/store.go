@@ -116,6 +116,6 @@ func Tx(ctx context.Context) (*sql.Tx, error) { return bunstore.Tx(ctx) }
 // [bunstore.OnRollback].
 func OnRollback(ctx context.Context, undo func()) bool { return bunstore.OnRollback(ctx, undo) }
 
-// OnCommit registers a function that runs after the transaction in ctx has committed, or at once if
-// there is none; see [bunstore.OnCommit].
+// OnCommit registers a function that runs after the transaction in ctx has committed or, if there
+// is none, after the handler has succeeded; see [bunstore.OnCommit].
 func OnCommit(ctx context.Context, f func()) { bunstore.OnCommit(ctx, f) }

@@ -7,10 +7,17 @@ import (
 	"github.com/onceberg/onceberg/internal/database/rollback"
 )
 
-// OnCommit calls f once the transaction in ctx has committed, or at once if ctx has none. It does
-// not count as a use of the transaction.
+// OnCommit calls f once the transaction in ctx has committed or, if ctx has none, once its handler
+// has succeeded. Outside a handler, it calls f at once. It does not count as a use of the
+// transaction.
 func OnCommit(ctx context.Context, f func()) {
-	if t, _ := ctx.Value(rollback.Key{}).(*Tx); t == nil || !t.addCommitCallback(f) {
+	var isKept bool
+	if t, _ := ctx.Value(rollback.Key{}).(*Tx); t != nil {
+		isKept = t.addCommitCallback(f)
+	} else if callbacks, ok := ctx.Value(rollback.CallbacksKey{}).(*rollback.Callbacks); ok {
+		isKept = callbacks.Add(f)
+	}
+	if !isKept {
 		f()
 	}
 }
