@@ -116,7 +116,8 @@ func TestAuditLines(t *testing.T) {
 
 func TestTokenRequestsAreAudited(t *testing.T) {
 	t.Parallel()
-	p := start(t, "--log.format=json", "--auth.type=tokens", "--auth.clients-file", writeFile(t, "clients", "etl "+tokenLine("s3cr3t", "ann")))
+	p := start(t, "--log.format=json", "--auth.type=tokens", "--auth.clients-file", writeFile(t, "clients", "etl "+tokenLine("s3cr3t", "ann")),
+		"--auth.token-key-file", writeFile(t, "key", strings.Repeat("k", 32)))
 	for _, client := range []string{"etl&client_secret=s3cr3t", "etl&client_secret=s3cr3t2", "s3cr3t&client_secret=etl"} {
 		p.requestToken("grant_type=client_credentials&client_id=" + client)
 	}

@@ -74,7 +74,7 @@ func TestInvalidAuthFiles(t *testing.T) {
 	bad := writeFile(t, "bad", "\ns3cr3t\n")
 	for key, args := range map[string][]string{
 		"auth.tokens-file":    {"--auth.type=tokens"},
-		"auth.clients-file":   {"--auth.type=tokens", "--auth.tokens-file", tokens},
+		"auth.clients-file":   {"--auth.type=tokens", "--auth.tokens-file", tokens, "--auth.token-key-file", writeFile(t, "key", strings.Repeat("k", 32))},
 		"auth.token-key-file": {"--auth.type=tokens", "--auth.clients-file", writeFile(t, "clients", "c "+tokenLine("s", "ann"))},
 		"auth.rules-file":     nil,
 	} {

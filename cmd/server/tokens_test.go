@@ -106,7 +106,7 @@ func (p *process) requestToken(form string) httpResponse {
 func TestTokenEndpoint(t *testing.T) {
 	t.Parallel()
 	clients := writeFile(t, "clients", "etl "+tokenLine("s3cr3t", "ann"))
-	p := start(t, "--idempotency.enabled", "--auth.type=tokens", "--auth.clients-file", clients)
+	p := start(t, "--idempotency.enabled", "--auth.type=tokens", "--auth.clients-file", clients, "--auth.token-key-file", writeFile(t, "key", strings.Repeat("k", 32)))
 	form := func(secret string) string {
 		return url.Values{"grant_type": {"client_credentials"}, "client_id": {"etl"}, "client_secret": {secret}, "scope": {"catalog"}}.Encode()
 	}

@@ -96,18 +96,12 @@ func (a *Auth) openTokens(s settings.Auth, now func() time.Time) error {
 	if err != nil {
 		return err
 	}
-	a.issuer = &tokenIssuer{clients: clients, lifetime: s.TokenLifetime, now: now}
-	a.verifiers = append(a.verifiers, a.issuer)
-	if s.TokenKeyFile == "" {
-		key := randomSigningKey()
-		a.issuer.keys = func() [][]byte { return [][]byte{key} }
-		return nil
-	}
 	keys, err := openFile(a, "auth.token-key-file", s.TokenKeyFile, format[[][]byte]{parse: parseSigningKeys, dropTruncated: dropTruncatedLine})
 	if err != nil {
 		return err
 	}
-	a.issuer.keys = keys.get
+	a.issuer = &tokenIssuer{keys: keys, clients: clients, lifetime: s.TokenLifetime, now: now}
+	a.verifiers = append(a.verifiers, a.issuer)
 	return nil
 }
 

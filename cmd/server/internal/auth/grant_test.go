@@ -170,7 +170,7 @@ func TestRenewalByExchange(t *testing.T) {
 	s.TokensFile = writeFile(t, sha256Hex("static-token-of-ann")+" ann\n"+sha256Hex("static-token-of-bob")+" bob the second\n")
 	sv := open(t, s, c.now)
 	first, bobs := sv.requestToken(credentialsForm("etl", "s3cr3t")), sv.requestToken(credentialsForm("o/d+", "a b:%41"))
-	s.TokenKeyFile = "" // a random key
+	s.TokenKeyFile = otherKeyFile(t)
 	otherServer := open(t, s, c.now)
 	otherServers := otherServer.requestToken(credentialsForm("o/d+", "a b:%41"))
 	renew := func(token string, headers ...string) (int, string) {
@@ -211,6 +211,9 @@ func (sv testServer) requestToken(form url.Values) string {
 	return token
 }
 
+// otherKeyFile returns a file with a signing key that startWithClients doesn't use.
+func otherKeyFile(t *testing.T) string { return writeFile(t, strings.Repeat("o", 32)+"\n") }
+
 // TestIssuedTokens checks that all nodes with the same key accept a token until it expires or
 // its client changes, and that the key can be replaced in steps.
 func TestIssuedTokens(t *testing.T) {
@@ -218,8 +221,9 @@ func TestIssuedTokens(t *testing.T) {
 	c := newClock()
 	sv, s := startWithClients(t, c)
 	node := open(t, s, c.now)
-	s.TokenKeyFile = ""
-	other := open(t, s, c.now)
+	otherSettings := s
+	otherSettings.TokenKeyFile = otherKeyFile(t)
+	other := open(t, otherSettings, c.now)
 	old := sv.requestToken(credentialsForm("etl", "s3cr3t"))
 	want := func(server testServer, token string, status int, text string) {
 		t.Helper()
@@ -324,7 +328,7 @@ func TestRenewalWithNewSigningKey(t *testing.T) {
 	t.Parallel()
 	c := newClock()
 	before, s := startWithClients(t, c)
-	s.TokenKeyFile = ""
+	s.TokenKeyFile = otherKeyFile(t)
 	after := open(t, s, c.now)
 	form := exchangeForm(before.requestToken(credentialsForm("etl", "s3cr3t")), accessToken)
 	for secret, want := range map[string]int{"s3cr3t": 200, "wrong": 401} {

@@ -3,7 +3,6 @@ package auth
 import (
 	"context"
 	"crypto/hmac"
-	"crypto/rand"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -18,9 +17,9 @@ import (
 
 // tokenIssuer signs and verifies the tokens that the token endpoint issues.
 type tokenIssuer struct {
-	// keys returns the signing keys. The first signs new tokens, and tokens signed with the others
+	// keys holds the signing keys. The first signs new tokens, and tokens signed with the others
 	// remain valid, which allows key rotation.
-	keys     func() [][]byte
+	keys     *file[[][]byte]
 	clients  *file[clients]
 	lifetime time.Duration
 	now      func() time.Time
@@ -50,12 +49,6 @@ func parseSigningKeys(content []byte) ([][]byte, error) {
 	return keys, err
 }
 
-func randomSigningKey() []byte {
-	key := make([]byte, minKeyLength)
-	_, _ = rand.Read(key) // never fails
-	return key
-}
-
 // tokenType is the JWT type of issued tokens. Checking it rules out other JWTs that were signed
 // with the same key.
 const tokenType = "onceberg+jwt"
@@ -78,7 +71,7 @@ func secretMAC(key []byte, client hashedSecret) []byte {
 
 // newToken returns a signed token for a client.
 func (i *tokenIssuer) newToken(clientID string, client hashedSecret) (string, error) {
-	key, now := i.keys()[0], i.now()
+	key, now := i.keys.get()[0], i.now()
 	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.HS256, Key: key}, (&jose.SignerOptions{}).WithType(tokenType))
 	if err != nil {
 		return "", fmt.Errorf("sign token: %w", err)
@@ -115,13 +108,13 @@ func (i *tokenIssuer) verifySignature(token string) (claims *tokenClaims, key []
 	if err != nil || len(parsed.Headers) != 1 || parsed.Headers[0].ExtraHeaders[jose.HeaderType] != tokenType {
 		return nil, nil, errInvalidToken
 	}
-	for _, key := range i.keys() {
+	for _, key := range i.keys.get() {
 		claims := new(tokenClaims)
 		if err = parsed.Claims(key, claims); err == nil {
 			return claims, key, nil
 		}
 	}
-	return nil, nil, fmt.Errorf("%w: it is signed with an unknown key, which happens after a restart unless auth.token-key-file is set: %w", errInvalidToken, err)
+	return nil, nil, fmt.Errorf("%w: it is signed with an unknown key, so give every node the same auth.token-key-file: %w", errInvalidToken, err)
 }
 
 // unverifiedSubject returns the subject of an issued token, or "", without checking the signature.

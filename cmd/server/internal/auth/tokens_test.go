@@ -92,7 +92,7 @@ func TestEmptyFiles(t *testing.T) {
 	const empty = "# no credentials\n"
 	tokens, clients := writeFile(t, sha256Hex("one")+" ann\n"), writeFile(t, "etl "+sha256Hex("secret")+" bob\n")
 	var log strings.Builder
-	s := settings.Auth{Type: settings.AuthTokens, TokensFile: tokens, ClientsFile: clients, TokenLifetime: time.Hour}
+	s := settings.Auth{Type: settings.AuthTokens, TokensFile: tokens, ClientsFile: clients, TokenKeyFile: otherKeyFile(t), TokenLifetime: time.Hour}
 	a, err := auth.Open(s, time.Now, slog.New(slog.NewTextHandler(&log, nil)))
 	if err != nil {
 		t.Fatal(err)
@@ -178,7 +178,9 @@ func FuzzFiles(f *testing.F) {
 	f.Add([]byte("etl " + sha256Hex("token-of-ann") + " ann"))
 	f.Fuzz(func(t *testing.T, content []byte) {
 		file := writeFile(t, string(content))
-		for _, s := range []settings.Auth{tokensFile(file), clientsFile(file)} {
+		clients := clientsFile(file)
+		clients.TokenKeyFile = otherKeyFile(t)
+		for _, s := range []settings.Auth{tokensFile(file), clients} {
 			if a, err := auth.Open(s, time.Now, slog.New(slog.DiscardHandler)); err != nil {
 				continue
 			} else if err := a.Reload(); err != nil {

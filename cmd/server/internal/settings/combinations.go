@@ -33,6 +33,8 @@ func (s *Settings) checkCombinations() error {
 	rejectIf(a.Type != AuthTokens && a.TokensFile != "", "auth.type", "must be tokens if auth.tokens-file is set")
 	rejectIf(a.Type != AuthTokens && a.ClientsFile != "", "auth.type", "must be tokens if auth.clients-file is set")
 	rejectIf(a.ClientsFile == "" && a.TokenKeyFile != "", "auth.clients-file", "is required with auth.token-key-file")
+	rejectIf(a.ClientsFile != "" && a.TokenKeyFile == "", "auth.token-key-file", "is required with auth.clients-file, or a restart would "+
+		"invalidate all tokens and engines could delete a table's files; create it with: (umask 077; openssl rand -hex 32 > token-key)")
 	rejectIf(a.Type == AuthOIDC && a.OIDC.Issuer == "", "auth.oidc.issuer", "is required with auth.type oidc")
 	rejectIf(a.Type == AuthOIDC && len(a.AcceptedAudiences()) == 0, "auth.oidc.audience", "or auth.oidc.audiences is required with auth.type oidc")
 	rejectIf(a.Type == AuthOIDC && a.OIDC.PrincipalClaim == "", "auth.oidc.principal-claim", "must not be empty")

@@ -135,8 +135,7 @@ func (s *Settings) authKeys() []Key {
 		{
 			"auth.token-key-file", "",
 			stringValue{&a.TokenKeyFile, "file"},
-			"file with the signing secret for tokens from POST /v1/oauth/tokens, shared by all nodes; " +
-				"if empty, a token works only on the node that issued it, until that node restarts",
+			"file with the signing secret for tokens from POST /v1/oauth/tokens, shared by all nodes; required with auth.clients-file",
 		},
 		{"auth.token-lifetime", "PT1H", durationValue{&a.TokenLifetime, time.Second, 366 * day}, "how long tokens from POST /v1/oauth/tokens are valid"},
 		{"auth.oidc.issuer", "", urlValue{&a.OIDC.Issuer}, "OpenID issuer, exactly as it appears in the iss claim"},

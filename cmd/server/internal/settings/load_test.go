@@ -88,7 +88,7 @@ func TestSources(t *testing.T) {
 	// companions are settings that the key requires.
 	companions := map[string][]string{
 		"tls.cert": {"tls.key=f"}, "tls.key": {"tls.cert=f"},
-		"auth.type": {"auth.tokens-file=f"}, "auth.tokens-file": {"auth.type=tokens"}, "auth.clients-file": {"auth.type=tokens"},
+		"auth.type": {"auth.tokens-file=f"}, "auth.tokens-file": {"auth.type=tokens"}, "auth.clients-file": {"auth.type=tokens", "auth.token-key-file=f"},
 		"auth.token-key-file": {"auth.type=tokens", "auth.clients-file=f"},
 		"auth.oidc.issuer":    {"auth.type=oidc", "auth.oidc.audience=x"},
 		"auth.oidc.audience":  {"auth.type=oidc", "auth.oidc.issuer=http://h"},
@@ -204,6 +204,7 @@ func TestInvalidSettings(t *testing.T) {
 		"tokens without file":          {args: []string{"--auth.type=tokens"}, want: []string{"auth.tokens-file"}},
 		"file without tokens":          {args: []string{"--auth.tokens-file=f"}, want: []string{"auth.type"}},
 		"clients without tokens":       {args: []string{"--auth.clients-file=f"}, want: []string{"auth.type"}},
+		"clients without a key":        {args: []string{"--auth.type=tokens", "--auth.clients-file=f"}, want: []string{"auth.token-key-file"}},
 		"key without clients":          {args: []string{"--auth.token-key-file=f"}, want: []string{"auth.clients-file"}},
 		"no issuer":                    {args: []string{"--auth.type=oidc", "--auth.oidc.audience=x"}, want: []string{"auth.oidc.issuer"}},
 		"no audience":                  {args: []string{"--auth.type=oidc", "--auth.oidc.issuer=http://h"}, want: []string{"auth.oidc.audience"}},

@@ -18,11 +18,6 @@ func (s *Settings) Warnings() []string {
 		warnings = append(warnings, `auth.rules-file is set without auth.type: requests have no principal, `+
 			`so only rules for the principal "*" apply, and they apply to everyone; set auth.type to tokens or oidc`)
 	}
-	if s.Auth.ClientsFile != "" && s.Auth.TokenKeyFile == "" {
-		warnings = append(warnings, "auth.clients-file is set without auth.token-key-file: a restart invalidates all issued tokens, "+
-			`so a retry after a restart gets "state unknown", and engines such as ClickHouse and DuckDB can then delete a table's files; `+
-			"set auth.token-key-file to a file that contains a random key")
-	}
 	isChosen := s.origin("idempotency.max-stored-metadata") != defaultOrigin
 	if limit := s.StoredMetadataLimit(); isChosen && limit < s.Idempotency.MaxStoredMetadata {
 		warnings = append(warnings, "idempotency.max-stored-metadata is reduced to "+sizeValue{to: &limit}.String()+

@@ -25,7 +25,6 @@ func TestWarnings(t *testing.T) {
 		{"--idempotency.max-stored-metadata=13MiB", "", "reduced to 12 MiB"},
 		{"--idempotency.max-stored-metadata=33KiB --idempotency.max-stored-body=1", "", "reduced to 32 KiB"},
 		{"--auth.rules-file=rules.yaml", "", "without auth.type"},
-		{"--auth.type=tokens --auth.clients-file=clients", "", "without auth.token-key-file"},
 		{"--auth.type=tokens --auth.clients-file=clients --auth.token-key-file=key", "", ""},
 	} {
 		flags := pflag.NewFlagSet("server", pflag.ContinueOnError)

@@ -14,13 +14,15 @@ func TestTokenForm(t *testing.T) {
 	form := "client_secret=" + strings.Repeat("\x01", 60<<20)
 	clients := t.TempDir() + "/clients"
 	writeFile(t, clients, "etl "+strings.Repeat("0", 64)+" owner\n")
+	key := t.TempDir() + "/key"
+	writeFile(t, key, strings.Repeat("k", 32))
 	for name, test := range map[string]struct {
 		settings    []string
 		permissions bool
 		status      int
 	}{
 		"without token endpoint": {nil, false, 501},
-		"with token endpoint":    {[]string{"--auth.clients-file", clients}, true, 413},
+		"with token endpoint":    {[]string{"--auth.clients-file", clients, "--auth.token-key-file", key}, true, 413},
 	} {
 		t.Run(name, func(t *testing.T) {
 			attack{

@@ -40,6 +40,7 @@ func TestTrinoStatements(t *testing.T) {
 		t.Setenv("ONCEBERG_TEST_S3_REGION", testminio.Region)
 		subject := onMinIO(minio, "--auth.type=tokens",
 			"--auth.clients-file="+write(t, dir, "clients", fmt.Sprintf("sales %s sales\nadmin %[1]s admin\n", digest("secret"))),
+			"--auth.token-key-file="+write(t, dir, "token-key", digest("key")),
 			"--auth.rules-file="+write(t, dir, "rules.yaml", trinoRules))
 		interop.RunSuite(t, subject,
 			interop.Suite{Name: "trino", AtLeast: 10, Run: interop.Pytest("engines", interop.Trino.Requirements, "test_trino.py")})
