@@ -133,3 +133,17 @@ func TestTruncatedFileAfterFailedRead(t *testing.T) {
 		}
 	})
 }
+
+// Dropping a truncated rule re-encodes the others, which must keep their aliases.
+func TestTruncatedRulesWithAliases(t *testing.T) {
+	t.Parallel()
+	whileWatching(t, func(t *testing.T, sv testServer, dir string) {
+		overwrite(t, dir+"/rules", `rules:
+  - &base {principal: admin, actions: &actions [read], namespace: "**"}
+  - {<<: *base, principal: admin-reports, actions: *actions}
+  - principal: other
+    actions: *actions
+    namespace: sal`)
+		sv.expectSoon("the complete rules", "reports", "margins", true)
+	})
+}

@@ -2,6 +2,7 @@ package auth
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -145,7 +146,7 @@ func (r *Rules) add(from *ruleYAML) error {
 		if !subject.IsZero() {
 			return fmt.Errorf("line %d: a rule cannot have both a principal and a group", from.Group.Line)
 		}
-		if from.Group.Value == wildcard {
+		if followAlias(&from.Group).Value == wildcard {
 			return fmt.Errorf(`group: line %d: must be a group name; to match everyone, write principal: "*"`, from.Group.Line)
 		}
 		key, subject, rules = "group", &from.Group, r.byGroup
@@ -184,8 +185,13 @@ func compilePattern(text string) *regexp.Regexp {
 	return regexp.MustCompile("(?s)^" + strings.ReplaceAll(regexp.QuoteMeta(text), `\*`, ".*") + "$")
 }
 
+// followAlias returns the node that an alias refers to, or else node itself. The decoder leaves
+// aliases in a yaml.Node unresolved.
+func followAlias(node *yaml.Node) *yaml.Node { return cmp.Or(node.Alias, node) }
+
 // parseText returns the value of a scalar node, which must not be null or empty.
 func parseText(node *yaml.Node) (string, error) {
+	node = followAlias(node)
 	switch {
 	case node.IsZero():
 		return "", errors.New("missing required key")
@@ -197,6 +203,7 @@ func parseText(node *yaml.Node) (string, error) {
 
 // parseActions parses a list of actions, such as [list, read].
 func parseActions(node *yaml.Node) ([]string, error) {
+	node = followAlias(node)
 	if node.Kind != yaml.SequenceNode || len(node.Content) == 0 {
 		return nil, errors.New("must be a list with at least one action")
 	}
@@ -218,6 +225,7 @@ func parseActions(node *yaml.Node) ([]string, error) {
 // as "sales.eu" or a list of levels, which may then contain dots. An empty list means the root.
 // anyDepth is true if the last level is **, which matches any number of levels.
 func parseNamespace(node *yaml.Node) (levels []*regexp.Regexp, anyDepth bool, err error) {
+	node = followAlias(node)
 	elements := node.Content
 	if node.Kind != yaml.SequenceNode {
 		text, err := parseText(node)

@@ -167,3 +167,39 @@ func FuzzRules(f *testing.F) {
 		}
 	})
 }
+
+func TestRulesWithAliases(t *testing.T) {
+	t.Parallel()
+	const first = `rules:
+  - &rule {principal: ann, actions: &actions [&action read], namespace: &levels [&level sales], name: &name orders}
+  - {principal: &bob bob, actions: [&all "*"], namespace: bob.own}
+  - `
+	for _, rule := range []string{
+		`{principal: *bob, actions: *actions, namespace: *levels, name: *name}`,
+		`{principal: bob, actions: [*action], namespace: [*level], name: orders}`,
+		`{principal: *all, actions: [*all], namespace: *level, name: orders}`,
+		`{<<: *rule, principal: bob}`,
+	} {
+		rules, err := auth.ParseRules([]byte(first + rule))
+		if err != nil {
+			t.Errorf("%s: %v", rule, err)
+			continue
+		}
+		for name, want := range map[string]bool{"orders": true, "pay": false} {
+			if got := rules.Allows("bob", catalog.Access{Action: "read", Namespace: []string{"sales"}, Name: name}); got != want {
+				t.Errorf("%s: access to %s = %t, want %t", rule, name, got, want)
+			}
+		}
+	}
+
+	// An alias gets the same checks as its value.
+	for _, rule := range []string{
+		`{group: *all, actions: [read], namespace: sales}`,
+		`{principal: bob, actions: *action, namespace: sales}`,
+		`{principal: bob, actions: [read], namespace: sales, name: *levels}`,
+	} {
+		if _, err := auth.ParseRules([]byte(first + rule)); err == nil {
+			t.Errorf("%s was accepted", rule)
+		}
+	}
+}
