@@ -23,6 +23,10 @@ const summaryVersion = 1
 // secrets were removed. The format is the same.
 const reducedStagingVersion = 2
 
+// maxPlanMetadata limits the copy of the metadata in a scan plan's record. Every page of a scan
+// stores another copy, and a plan that can't be replayed loses no data.
+const maxPlanMetadata = 32 << 10
+
 // replaySummary is stored in a request's record in place of the response, whose metadata can run to
 // megabytes. It holds the location of the metadata file, and a copy of the metadata if that is
 // small.
@@ -65,9 +69,13 @@ func summarizeViewForReplay(ctx context.Context, id entry.Identifier, view *view
 // a replay can plan the same files again.
 func summarizePlanForReplay(ctx context.Context, t plannedTable, credentials bool, scanOrTask any) {
 	text, err := json.Marshal(scanOrTask)
+	metadata := t.Metadata
+	if len(metadata) > maxPlanMetadata {
+		metadata = nil
+	}
 	setReplaySummary(ctx, t.id, replaySummary{
 		Location: t.MetadataLocation, UUID: t.metadata.TableUUID().String(), Credentials: credentials, Plan: text,
-	}, t.Metadata, err)
+	}, metadata, err)
 }
 
 // setReplaySummary hands the summary to the guard, which stores it in the request's record. If err

@@ -1,6 +1,7 @@
 package catalog_test
 
 import (
+	"crypto/rand"
 	"encoding/json"
 	"strings"
 	"testing"
@@ -173,5 +174,24 @@ func TestReplayOfPlanWithoutMetadataFile(t *testing.T) {
 	c.check(c.bucket.Remove(metadata))
 	if again := c.start().expect(200, "", "owner", "/owner/tables/t/plan", "{}", key...); again.text != first.text {
 		t.Errorf("got %s; want %s", again.text, first.text)
+	}
+}
+
+func TestRecordOfPlanOmitsLargeMetadata(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, newConfig(t, catalog.Config{}, "sqlite"), runtime.ModeTransactional).withNamespace()
+	var incompressible strings.Builder
+	for incompressible.Len() < 100<<10 {
+		incompressible.WriteString(rand.Text())
+	}
+	s.must(200, s.createTable("t"))
+	s.must(200, s.post(tablePath("t"), setProperty("a", incompressible.String())))
+
+	first, retry := s.postWithKey(tablePath("t")+"/plan", "{}")
+	if size := s.query("SELECT max(length(response_summary)) FROM iceberg_idempotency_key_meta"); size > 1024 {
+		t.Errorf("the record has %d bytes, want at most 1024", size)
+	}
+	if again := retry(); !again.replayed() || again.text != first.text {
+		t.Errorf("the retry got %s, want a replay of %s", again.text, first.text)
 	}
 }
