@@ -1,6 +1,7 @@
 package files
 
 import (
+	"crypto/fips140"
 	"crypto/md5"
 	"encoding/base64"
 	"errors"
@@ -77,7 +78,10 @@ func parseCustomerKey(key, givenDigest string) (customerKey, error) {
 	if err != nil || len(decoded) != keySize {
 		return customerKey{}, fmt.Errorf("%s must be a Base64-encoded %d-byte key when %s is custom", sseKey, keySize, sseType)
 	}
-	sum := md5.Sum(decoded) // S3 requires this checksum
+	// S3 requires this checksum to detect a garbled key. It protects no secret, so it is exempt from
+	// GODEBUG=fips140=only, under which MD5 panics.
+	var sum [md5.Size]byte
+	fips140.WithoutEnforcement(func() { sum = md5.Sum(decoded) })
 	digest := base64.StdEncoding.EncodeToString(sum[:])
 	if givenDigest != "" && givenDigest != digest {
 		return customerKey{}, errors.New(sseMD5 + " must be the Base64-encoded MD5 digest of the key, or be omitted")
