@@ -94,11 +94,29 @@ func migrate(ctx context.Context, db *bun.DB) error {
 			if _, err := tx.ExecContext(ctx, "SELECT pg_advisory_xact_lock(hashtext('catalog-server'))"); err != nil {
 				return err
 			}
+			if err := checkEncoding(ctx, tx); err != nil {
+				return err
+			}
 			return createTables(ctx, tx)
 		})
 	default:
 		return errors.New("-dsn must refer to a PostgreSQL or SQLite database")
 	}
+}
+
+// checkEncoding rejects a PostgreSQL database that can't store every name, unless it already
+// contains the catalog.
+func checkEncoding(ctx context.Context, db bun.IDB) error {
+	var encoding string
+	var hasCatalog bool
+	err := db.QueryRowContext(ctx, "SELECT getdatabaseencoding(), to_regclass('namespaces') IS NOT NULL").Scan(&encoding, &hasCatalog)
+	if err != nil {
+		return fmt.Errorf("read the database's encoding: %w", err)
+	}
+	if hasCatalog || encoding == "UTF8" || encoding == "SQL_ASCII" {
+		return nil
+	}
+	return fmt.Errorf("the database's encoding is %s, which can't store every name; use a database with the encoding UTF8", encoding)
 }
 
 func createTables(ctx context.Context, db bun.IDB) error {

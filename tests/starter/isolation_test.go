@@ -56,6 +56,42 @@ func TestHeavyStarterRejectsRepeatableRead(t *testing.T) {
 	}
 }
 
+func TestHeavyStarterChecksEncoding(t *testing.T) {
+	t.Parallel()
+	binary := testproc.Build(t, root, "./examples/catalog")
+	postgres := testdb.NewPostgres(t)
+	for name, test := range map[string]struct {
+		encoding           string
+		hasCatalog, starts bool
+	}{
+		"new LATIN1":      {encoding: "LATIN1"},
+		"existing LATIN1": {encoding: "LATIN1", hasCatalog: true, starts: true},
+		"new SQL_ASCII":   {encoding: "SQL_ASCII", starts: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dsn := postgres.EncodedDatabase(t, test.encoding)
+			if test.hasCatalog {
+				alterDatabase(t, dsn, "CREATE TABLE %s.public.namespaces (name VARCHAR PRIMARY KEY, properties JSONB)")
+			}
+			process, err := testproc.Start(exec.Command(binary, "-listen", "127.0.0.1:0", "-folder", t.TempDir(), "-dsn", dsn))
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer process.Kill()
+
+			address, err := process.WaitForURL(t.Context())
+			switch logged := process.Log.String(); {
+			case test.starts != (err == nil):
+				t.Errorf("started: %t, want %t; log:\n%s", err == nil, test.starts, logged)
+			case test.starts:
+				checkRetries(t, address)
+			case !strings.Contains(logged, "encoding is "+test.encoding):
+				t.Errorf("the error doesn't name the encoding:\n%s", logged)
+			}
+		})
+	}
+}
+
 // alterDatabase runs a statement in which %s stands for the name of dsn's database.
 func alterDatabase(t *testing.T, dsn, statement string) {
 	t.Helper()
