@@ -75,6 +75,25 @@ func (s *state) checkDroppedColumns(added *schemas.Schema) error {
 	return nil
 }
 
+// highestDroppedID returns the highest ID of a column that only earlier schemas have, or 0.
+func (s *state) highestDroppedID() (int, error) {
+	current, err := s.schema()
+	if err != nil {
+		return 0, err
+	}
+	highest := 0
+	for _, item := range s.Schemas.Items() {
+		schema, err := schemas.ParseStored(item.Text) // schemaByID would keep them all in memory
+		if err != nil {
+			return 0, err
+		}
+		for _, column := range schema.ColumnsMissingFrom(current) {
+			highest = max(highest, column.ID)
+		}
+	}
+	return highest, nil
+}
+
 func (c *content) highestSchemaID() int {
 	highest := 0
 	for _, item := range c.Schemas.Items() {

@@ -12,8 +12,33 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/schemas"
 )
 
-// ParseFile parses and validates an existing metadata file for registration. It accepts the files
-// that Iceberg's Java library can read.
+// ParseRegistered is like ParseFile, but for a registration. It also rejects a last-column-id below
+// a dropped column's ID, because clients would give a new column that ID, and so its values.
+//
+// The counter may omit current columns, as ClickHouse 25.8's omits nested fields. setCurrentSchema
+// raises it before they can be dropped.
+func ParseRegistered(metadataLocation string, text []byte) (*Table, error) {
+	t, err := ParseFile(metadataLocation, text)
+	if err != nil {
+		return nil, err
+	}
+	s, err := readTable(t)
+	if err != nil {
+		return nil, err
+	}
+	dropped, err := s.highestDroppedID()
+	if err != nil {
+		return nil, err
+	}
+	if dropped > 0 && dropped > s.lastColumn {
+		return nil, fault.New(fault.Invalid, "Invalid table metadata in %s: last-column-id is %d, but a dropped column has the id %d; "+
+			"register a copy of the file with last-column-id %[3]d", metadataLocation, s.lastColumn, dropped)
+	}
+	return t, nil
+}
+
+// ParseFile parses and validates an existing metadata file. It accepts the files that Iceberg's Java
+// library can read.
 func ParseFile(metadataLocation string, text []byte) (*Table, error) {
 	t := NewTable(metadataLocation, text)
 	err := rawjson.Check(text)

@@ -113,6 +113,7 @@ func TestCreation(t *testing.T) {
 				t.Run(c.name+"/namespace moved", func(t *testing.T) { testNamespaceMoved(t, n, c) })
 			}
 			t.Run("overwrite", func(t *testing.T) { testOverwrite(t, n) })
+			t.Run("low last-column-id", func(t *testing.T) { testLowLastColumnID(t, n) })
 			t.Run("overtaken by retry", func(t *testing.T) { testOvertakenByRetry(t, n) })
 		})
 	})
@@ -197,6 +198,21 @@ func testOverwrite(t *testing.T, n node) {
 	expect := overwrite.race(t, n, namespace, func() { createView.begin(t, n, namespace, "view")(http.StatusOK) })
 	checkCurrent(t, url+"/tables/t", expect(http.StatusOK))
 	overwrite.begin(t, n, namespace, "view")(http.StatusConflict)
+}
+
+// testLowLastColumnID registers files whose counter omits a list's element, as ClickHouse 25.8's
+// does. That is harmful only once the list has been dropped.
+func testLowLastColumnID(t *testing.T, n node) {
+	const schemas = `"schemas":[{"type":"struct","schema-id":0,"fields":[{"id":1,"name":"id","type":"long","required":true}]},
+		{"type":"struct","schema-id":1,"fields":[{"id":1,"name":"id","type":"long","required":true},
+			{"id":2,"name":"tags","required":false,"type":{"type":"list","element-id":3,"element":"string","element-required":false}}]}]`
+	namespace, _ := n.addNamespace(t)
+	for current, status := range map[string]int{"0": http.StatusBadRequest, "1": http.StatusOK} {
+		register := registerTable
+		register.file = `{"format-version":1,"table-uuid":"$UUID","location":"$LOCATION","last-updated-ms":1,"last-column-id":2,
+			"current-schema-id":` + current + `,` + schemas + `,"partition-spec":[]}`
+		register.begin(t, n, namespace, "t"+current)(status)
+	}
 }
 
 // testOvertakenByRetry lets a keyless retry create the table first. A 409 for the original request
