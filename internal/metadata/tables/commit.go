@@ -209,11 +209,10 @@ func (c *Commit) Apply(ctx context.Context, current *Table, now time.Time, newUU
 			return &Result{Table: current, Repeated: true}, nil
 		}
 	}
-	masterKey := s.StringProperty(masterKeyProperty, "")
 	if err := c.parsed.Run(ctx, s); err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(s.checkMasterKey(masterKey), s.checkReservedProperties()); err != nil {
+	if err := cmp.Or(s.checkMasterKey(current), s.checkReservedProperties()); err != nil {
 		return nil, err
 	}
 	if !s.Changed {

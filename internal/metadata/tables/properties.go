@@ -1,8 +1,10 @@
 package tables
 
 import (
+	"slices"
 	"strings"
 
+	"github.com/onceberg/onceberg/internal/metadata"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 	"github.com/onceberg/onceberg/internal/metadata/rawjson"
 )
@@ -10,14 +12,37 @@ import (
 // masterKeyProperty names the key that encrypts a table's other keys.
 const masterKeyProperty = "encryption.key-id"
 
-// checkMasterKey returns an error if the table no longer has the master key that it had before the
-// commit.
-func (s *state) checkMasterKey(before string) error {
-	if before == "" || s.StringProperty(masterKeyProperty, "") == before {
+// checkMasterKey returns an error if a commit added, changed or removed the master key of current,
+// which is nil for a new table. A key that encrypts nothing may be removed, because some engines
+// reject any table that has one.
+func (s *state) checkMasterKey(current *Table) error {
+	if current == nil {
+		return nil
+	}
+	before, err := current.content()
+	if err != nil {
+		return err
+	}
+
+	key := s.StringProperty(masterKeyProperty, "")
+	if key == before.StringProperty(masterKeyProperty, "") {
+		return nil
+	}
+	if key == "" && s.keys.Len() == 0 && before.isUnencrypted() {
 		return nil
 	}
 	return fault.New(fault.Invalid,
-		"Cannot change or remove %s, because the table's files may need that key; copy the rows to a new table instead", masterKeyProperty)
+		"Cannot add, change or remove %s after the table was created; copy the rows to a new table instead", masterKeyProperty)
+}
+
+// isUnencrypted reports whether the table is known not to use its master key.
+func (c *content) isUnencrypted() bool {
+	hasKey := func(snapshot metadata.Item[int64]) bool { return rawjson.Member(snapshot.Text, "key-id") != nil }
+	if c.keys.Len() > 0 || slices.ContainsFunc(c.snapshots.Items(), hasKey) {
+		return false
+	}
+	// Encryption needs version 3, where a writer may be encrypting an empty table's first files.
+	return c.version < rowLineageVersion || c.snapshots.Len() > 0
 }
 
 // reservedProperties are the properties that engines derive from other metadata, so they are not

@@ -98,9 +98,7 @@ func TestProtectedProperties(t *testing.T) {
 		},
 		"encryption.key-id": func(w writer) {
 			w.create("t", 3)
-			w.apply(set("encryption.key-id", "first"))
-			w.apply(set("encryption.key-id", "first"))
-			w.expect(badRequest, set("encryption.key-id", "second"))
+			w.expect(badRequest, set("encryption.key-id", "first"))
 		},
 	})
 }

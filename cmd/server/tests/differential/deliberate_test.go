@@ -57,7 +57,7 @@ var deliberate = []struct {
 	{"A new UUID", onlyWeReject, regexp.MustCompile(`Cannot reassign uuid|Invalid uuid`)},
 	{"A dropped column's ID", onlyWeReject, regexp.MustCompile(`of a dropped column|and then dropped`)},
 	{"Another writer's ID", onlyWeReject, regexp.MustCompile(`was added by another commit`)},
-	{"A new master key", onlyWeReject, regexp.MustCompile(`Cannot change or remove encryption.key-id`)},
+	{"A new master key", onlyWeReject, regexp.MustCompile(`Cannot add, change or remove encryption.key-id`)},
 	{"A reserved property", onlyWeReject, regexp.MustCompile(`Cannot set the reserved property`)},
 	{"Against the spec", onlyWeReject, regexp.MustCompile(`Cannot set main to a tag|Encryption keys are not supported|no representations|` +
 		`Invalid location: empty|too many rows|Invalid sequence number|reserved to mean no snapshot|version-id must be positive|Cannot assign an ID|` +
