@@ -117,7 +117,7 @@ func (r *Reader) LoadView(ctx context.Context, fileLocation string) (*View, erro
 
 // ParseTable reads and validates the file named in a registerTable request. It accepts the files
 // that Iceberg's Java library can read, which may be compressed, unless last-column-id is below the
-// ID of a dropped column.
+// ID of a dropped or top-level column.
 func (r *Reader) ParseTable(ctx context.Context, fileLocation string) (*Table, error) {
 	text, err := r.readNew(ctx, fileLocation)
 	if err != nil {

@@ -75,23 +75,27 @@ func (s *state) checkDroppedColumns(added *schemas.Schema) error {
 	return nil
 }
 
-// highestDroppedID returns the highest ID of a column that only earlier schemas have, or 0.
-func (s *state) highestDroppedID() (int, error) {
+// highestColumnIDs returns the highest ID in any schema, and the highest that a new top-level column
+// could inherit values from: that of a top-level or dropped column.
+func (s *state) highestColumnIDs() (all, inheritable int, err error) {
 	current, err := s.schema()
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
-	highest := 0
+	for _, field := range current.Fields {
+		inheritable = max(inheritable, field.ID)
+	}
 	for _, item := range s.Schemas.Items() {
 		schema, err := schemas.ParseStored(item.Text) // schemaByID would keep them all in memory
 		if err != nil {
-			return 0, err
+			return 0, 0, err
 		}
+		all = max(all, schema.HighestFieldID())
 		for _, column := range schema.ColumnsMissingFrom(current) {
-			highest = max(highest, column.ID)
+			inheritable = max(inheritable, column.ID)
 		}
 	}
-	return highest, nil
+	return all, inheritable, nil
 }
 
 func (c *content) highestSchemaID() int {

@@ -13,10 +13,11 @@ import (
 )
 
 // ParseRegistered is like ParseFile, but for a registration. It also rejects a last-column-id below
-// a dropped column's ID, because clients would give a new column that ID, and so its values.
+// the ID of a dropped column, or of a top-level one that a commit could replace, because clients
+// would give a new column that ID, and so its values.
 //
-// The counter may omit current columns, as ClickHouse 25.8's omits nested fields. setCurrentSchema
-// raises it before they can be dropped.
+// The counter may omit nested fields, as ClickHouse 25.8's does. setCurrentSchema raises it before
+// they can be dropped.
 func ParseRegistered(metadataLocation string, text []byte) (*Table, error) {
 	t, err := ParseFile(metadataLocation, text)
 	if err != nil {
@@ -26,13 +27,13 @@ func ParseRegistered(metadataLocation string, text []byte) (*Table, error) {
 	if err != nil {
 		return nil, err
 	}
-	dropped, err := s.highestDroppedID()
+	highest, inheritable, err := s.highestColumnIDs()
 	if err != nil {
 		return nil, err
 	}
-	if dropped > 0 && dropped > s.lastColumn {
-		return nil, fault.New(fault.Invalid, "Invalid table metadata in %s: last-column-id is %d, but a dropped column has the id %d; "+
-			"register a copy of the file with last-column-id %[3]d", metadataLocation, s.lastColumn, dropped)
+	if inheritable > 0 && inheritable > s.lastColumn {
+		return nil, fault.New(fault.Invalid, "Invalid table metadata in %s: last-column-id is %d, but a current or dropped column has the id %d; "+
+			"register a copy of the file with last-column-id %d", metadataLocation, s.lastColumn, inheritable, highest)
 	}
 	return t, nil
 }

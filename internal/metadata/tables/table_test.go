@@ -73,6 +73,11 @@ func TestRegistrationChecksLastColumnID(t *testing.T) {
 		}
 	}
 
+	// One commit could drop the top-level column and give its ID to a new one.
+	if _, err := tables.ParseRegistered("x", withCounter(added, 1)); err == nil || !strings.HasSuffix(err.Error(), "with last-column-id 3") {
+		t.Errorf("ParseRegistered() error = %v, want it to name a counter that covers every field", err)
+	}
+
 	// ClickHouse 25.8 doesn't count nested fields.
 	registered, err := tables.ParseRegistered("x", withCounter(added, 2))
 	if err != nil {
