@@ -41,8 +41,8 @@ func (r *Request) HasProof(credentials Credentials) bool {
 	if r.isSignedIn() && credentials.HasAny {
 		return true
 	}
-	// Nothing has verified any other token, which the first request may have spent or revoked, so it isn't
-	// enough by itself.
+	// Without a principal, nothing has verified a token, which the first request may have spent or
+	// revoked. It therefore counts only together with a random key.
 	if credentials.HasDeclared && r.hasRandomKey() {
 		return true
 	}
