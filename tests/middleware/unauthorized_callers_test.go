@@ -18,6 +18,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/sqlguard"
 	"github.com/onceberg/onceberg/store"
@@ -91,7 +92,9 @@ func TestRejectionIsCheap(t *testing.T) {
 						base, _ := allocated(control)
 						got, status := allocated(ours)
 						_, err := records.Load(t.Context(), key)
-						if got-base > 1<<20 || status < 300 || status >= 500 || checks > 5 || !errors.Is(err, store.ErrNotFound) {
+						// The race detector makes sync.Pool drop items at random, so regexp allocates a varying amount.
+						isCostly := got-base > 1<<20 && !testkit.HasRaceDetector()
+						if isCostly || status < 300 || status >= 500 || checks > 5 || !errors.Is(err, store.ErrNotFound) {
 							t.Errorf("%s, rejection %d, %s, key %q: got status %d, %d KiB over the control, %d requests and Load error %v; want a 3xx or 4xx, at most 1024 KiB and 5 requests, and ErrNotFound",
 								p.name, rejection.status, c.name, key, status, (got-base)>>10, checks, err)
 						}
