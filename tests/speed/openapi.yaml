@@ -1,8 +1,16 @@
-# Two operations like Iceberg's, reduced to the constructs that all three generators support.
+# Operations like Iceberg's, reduced to the constructs that all three generators support.
 openapi: 3.0.3
 info: {title: Speed, version: "1"}
 paths:
   /v1/namespaces/{namespace}/tables:
+    get:
+      operationId: listTables
+      parameters:
+        - {name: namespace, in: path, required: true, schema: {type: string}}
+        - {name: pageToken, in: query, schema: {type: string}}
+        - {name: pageSize, in: query, schema: {type: integer, format: int64, minimum: 1}}
+      responses:
+        "200": {description: one table, content: {application/json: {schema: {$ref: "#/components/schemas/Identifier"}}}}
     post:
       operationId: createTable
       parameters:
@@ -20,8 +28,41 @@ paths:
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Commit"}}}}
       responses:
         "200": {description: the table, content: {application/json: {schema: {$ref: "#/components/schemas/Table"}}}}
+    delete:
+      operationId: dropTable
+      parameters:
+        - {name: namespace, in: path, required: true, schema: {type: string}}
+        - {name: table, in: path, required: true, schema: {type: string}}
+      responses:
+        "204": {description: dropped}
+  /v1/rename:
+    post:
+      operationId: renameTable
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Identifier"}}}}
+      responses:
+        "200": {description: the new name, content: {application/json: {schema: {$ref: "#/components/schemas/Identifier"}}}}
+  /v1/owner:
+    post:
+      operationId: setOwner
+      requestBody: {required: true, content: {application/x-www-form-urlencoded: {schema: {$ref: "#/components/schemas/Owner"}}}}
+      responses:
+        "200": {description: the owner, content: {application/json: {schema: {$ref: "#/components/schemas/Owner"}}}}
 components:
   schemas:
+    Identifier:
+      type: object
+      required: [namespace, name, version]
+      properties:
+        namespace: {type: string}
+        name: {type: string, minLength: 1}
+        version: {type: integer, format: int64, minimum: 1}
+    Owner:
+      type: object
+      required: [name, team, level]
+      properties:
+        name: {type: string, minLength: 1}
+        team: {type: string}
+        level: {type: integer, format: int64, minimum: 1}
     Table:
       type: object
       required: [name, columns, properties]

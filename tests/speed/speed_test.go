@@ -19,10 +19,11 @@ import (
 // BenchmarkHandlers reports the CPU time and allocations per request, from the router to the
 // written response. The setups take turns, so that background load affects them equally.
 func BenchmarkHandlers(b *testing.B) {
-	setups := slices.Concat(ourSetups, peers)
 	random := rand.New(rand.NewPCG(1, 1))
 	for _, op := range operations() {
 		b.Run(op.name, func(b *testing.B) {
+			ours := slices.DeleteFunc(slices.Clone(ourSetups), func(s setup) bool { return s.sendsKeys && op.method == http.MethodGet })
+			setups := slices.Concat(ours, peers)
 			spent, allocated := map[string]float64{}, map[string]float64{}
 			for b.Loop() {
 				// In a fixed order, a setup's time depends on its position by as much as 8%.
@@ -38,7 +39,7 @@ func BenchmarkHandlers(b *testing.B) {
 				b.ReportMetric(allocated[s.name]/float64(b.N), "allocs/"+s.name)
 				b.ReportMetric(spent[s.name]/float64(b.N), "µs/"+s.name)
 			}
-			for _, s := range ourSetups {
+			for _, s := range ours {
 				for _, peer := range peers {
 					b.ReportMetric(spent[s.name]/spent[peer.name], s.name+"/"+peer.name)
 				}
@@ -48,18 +49,31 @@ func BenchmarkHandlers(b *testing.B) {
 }
 
 type operation struct {
-	name, target, request, response string
-	requestsPerTurn                 int
+	name, method, target string
+	mediaType, request   string
+	response             string // empty for a 204
+	requestsPerTurn      int
 }
 
-// operations returns two requests with 2 kB of JSON in each direction, and one with 20 kB.
+// operations returns four small requests, two with 2 kB of JSON in each direction, and one with
+// 20 kB.
 func operations() []operation {
+	const (
+		json, form = "application/json", "application/x-www-form-urlencoded"
+		tables     = "/v1/namespaces/sales/tables"
+		identifier = `{"namespace":"sales","name":"orders","version":100}`
+		owner      = `{"name":"Data Platform","team":"analytics","level":3}`
+	)
 	table, commit := bodies(18)
 	wideTable, wideCommit := bodies(200)
 	return []operation{
-		{"createTable", "/v1/namespaces/sales/tables?stage=false", table, table, 1000},
-		{"updateTable", "/v1/namespaces/sales/tables/orders", commit, table, 1000},
-		{"updateWideTable", "/v1/namespaces/sales/tables/orders", wideCommit, wideTable, 100},
+		{"smallGET", http.MethodGet, tables + "?pageToken=orders&pageSize=100", "", "", identifier, 5000},
+		{"smallPOST", http.MethodPost, "/v1/rename", json, identifier, identifier, 3000},
+		{"smallForm", http.MethodPost, "/v1/owner", form, "name=Data+Platform&team=analytics&level=3", owner, 3000},
+		{"smallDELETE", http.MethodDelete, tables + "/orders", "", "", "", 3000},
+		{"createTable", http.MethodPost, tables + "?stage=false", json, table, table, 1000},
+		{"updateTable", http.MethodPost, tables + "/orders", json, commit, table, 1000},
+		{"updateWideTable", http.MethodPost, tables + "/orders", json, wideCommit, wideTable, 100},
 	}
 }
 
@@ -83,8 +97,10 @@ func repeat(count int, format string) string {
 // prepare returns a function that sends the request with an optional key, and the writer that
 // receives the response.
 func (op operation) prepare(handler http.Handler) (send func(key string), w *responseWriter) {
-	r := httptest.NewRequest(http.MethodPost, op.target, strings.NewReader(op.request))
-	r.Header.Set("Content-Type", "application/json")
+	r := httptest.NewRequest(op.method, op.target, strings.NewReader(op.request))
+	if op.mediaType != "" {
+		r.Header.Set("Content-Type", op.mediaType)
+	}
 	w = &responseWriter{header: http.Header{}}
 	return func(key string) {
 		w.Reset()
@@ -92,7 +108,11 @@ func (op operation) prepare(handler http.Handler) (send func(key string), w *res
 		if key != "" {
 			r.Header.Set("Idempotency-Key", key)
 		}
-		r.Body = io.NopCloser(strings.NewReader(op.request))
+		r.Form, r.PostForm = nil, nil // or a server would parse the form only once
+		r.Body = http.NoBody
+		if op.request != "" {
+			r.Body = io.NopCloser(strings.NewReader(op.request))
+		}
 		handler.ServeHTTP(w, r)
 	}, w
 }
@@ -141,8 +161,12 @@ func (op operation) measure(b *testing.B, s setup) (microseconds, allocations fl
 func (op operation) checkResponse(b *testing.B, s setup, w *responseWriter) {
 	got, _ := jsonread.AppendCanonical(nil, w.Bytes())
 	want, _ := jsonread.AppendCanonical(nil, []byte(op.response))
-	if w.status != http.StatusOK || !bytes.Equal(got, want) {
-		b.Fatalf("%s returned %d %s, want 200 %s", s.name, w.status, w.Bytes(), op.response)
+	status := http.StatusOK
+	if op.response == "" {
+		status = http.StatusNoContent
+	}
+	if w.status != status || !bytes.Equal(got, want) {
+		b.Fatalf("%s returned %d %s, want %d %s", s.name, w.status, w.Bytes(), status, op.response)
 	}
 }
 
