@@ -11,9 +11,8 @@ import (
 
 // BenchmarkStarter compares the CPU time of the starter server and cmd/server at 5,000 snapshots.
 func BenchmarkStarter(b *testing.B) {
-	s, binary := newStorage(b.TempDir(), ""), testproc.Build(b, "../../../..", "./examples/catalog")
-	url, process := testproc.Serve(b, exec.Command(binary, "-listen=127.0.0.1:0", "-folder", s.location))
-	servers := map[string]server{"starter": {url: url, process: process, storage: s, keys: true}, "server": startOnceberg(b, s)}
+	s := newStorage(b.TempDir(), "")
+	servers := map[string]server{"starter": startStarter(b, s), "server": startOnceberg(b, s)}
 	all := map[string]samples{}
 	for b.Loop() {
 		for _, name := range slices.Sorted(maps.Keys(servers)) {
@@ -37,4 +36,10 @@ func BenchmarkStarter(b *testing.B) {
 	for unit, times := range all {
 		b.ReportMetric(times.quartile(2), unit)
 	}
+}
+
+func startStarter(b *testing.B, s storage) server {
+	binary := testproc.Build(b, "../../../..", "./examples/catalog")
+	url, process := testproc.Serve(b, exec.Command(binary, "-listen=127.0.0.1:0", "-folder", s.location))
+	return server{url: url, process: process, storage: s, keys: true}
 }

@@ -21,9 +21,18 @@ var client = &http.Client{Transport: &http.Transport{DisableCompression: true, M
 // send sends a request, retrying after each 503, and returns the number of retries. It doesn't
 // decode the response.
 func (s server) send(b *testing.B, method, url, body, coding string) (rejections int) {
-	header := http.Header{"Content-Type": {"application/json"}, "Accept-Encoding": {coding}}
+	key := ""
 	if body != "" && s.keys {
-		header.Set("Idempotency-Key", uuid.Must(uuid.NewV7()).String())
+		key = uuid.Must(uuid.NewV7()).String()
+	}
+	return s.sendWithKey(b, method, url, body, coding, key)
+}
+
+// sendWithKey is like send, with the caller's key. An empty key omits the header.
+func (s server) sendWithKey(b *testing.B, method, url, body, coding, key string) (rejections int) {
+	header := http.Header{"Content-Type": {"application/json"}, "Accept-Encoding": {coding}}
+	if key != "" {
+		header.Set("Idempotency-Key", key)
 	}
 	for ; ; rejections++ {
 		request, _ := http.NewRequestWithContext(b.Context(), method, url, strings.NewReader(body))
