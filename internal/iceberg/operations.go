@@ -134,11 +134,14 @@ var parameter = regexp.MustCompile(`\{[^{}/]+\}`)
 // withoutNames replaces each parameter in template with {}. It avoids a regular expression, because
 // a server compares each of its operations with many others at startup.
 func withoutNames(template string) string {
-	text := make([]byte, 0, 128) // a constant capacity keeps it on the stack
+	return string(appendWithoutNames(make([]byte, 0, 128), template)) // a constant capacity keeps it on the stack
+}
+
+func appendWithoutNames(text []byte, template string) []byte {
 	for {
 		start, end := strings.IndexByte(template, '{'), strings.IndexByte(template, '}')
 		if start < 0 || end < start {
-			return string(append(text, template...))
+			return append(text, template...)
 		}
 		text, template = append(append(text, template[:start]...), "{}"...), template[end+1:]
 	}

@@ -119,8 +119,8 @@ func (r *Request) Content(required bool, mediaTypes ...string) Content {
 // application/json also matches types such as application/vnd.iceberg+json. A missing Content-Type
 // matches nothing, because a browser can send such a request cross-site.
 func matchMediaType(contentType string, candidates []string) (mediaType, declared string) {
-	if contentType == jsonType && candidates[0] == jsonType {
-		return jsonType, jsonType
+	if contentType == candidates[0] && (contentType == jsonType || contentType == formType) {
+		return contentType, contentType
 	}
 	mediaType, _, err := mime.ParseMediaType(contentType)
 	if err != nil {

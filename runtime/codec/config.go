@@ -3,6 +3,7 @@ package codec
 import (
 	"context"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/onceberg/onceberg/runtime"
@@ -28,6 +29,7 @@ func WithConfigDefaults[Input, Config any](
 	if !isConfig(reflect.TypeFor[*Config]()) {
 		return function
 	}
+	advertised := advertisedEndpoints(endpoints)
 	return func(ctx context.Context, in Input) (*Config, error) {
 		complete := new(Config)
 		if function != nil {
@@ -37,7 +39,7 @@ func WithConfigDefaults[Input, Config any](
 			}
 			*complete = *own
 		}
-		setConfigDefaults(reflect.ValueOf(complete), endpoints, guard)
+		setConfigDefaults(reflect.ValueOf(complete), slices.Clone(advertised), guard)
 		return complete, nil
 	}
 }
@@ -63,7 +65,7 @@ func isConfig(t reflect.Type) bool {
 }
 
 func setConfigDefaults(config reflect.Value, endpoints []string, guard *runtime.Guard) {
-	setIfMissing(optionalField(config, endpointsProperty), advertisedEndpoints(endpoints))
+	setIfMissing(optionalField(config, endpointsProperty), endpoints)
 	if lifetime := runtime.FormatDuration(guard.Lifetime()); lifetime != "" {
 		setIfMissing(optionalField(config, lifetimeProperty), lifetime)
 	}

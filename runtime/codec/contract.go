@@ -1,6 +1,7 @@
 package codec
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"net/http"
@@ -35,7 +36,8 @@ func (p *Parameter) isEmptyParent(texts []string) bool {
 // checkContract returns the error response for a body that matches its schema but that no catalog
 // may accept.
 func checkContract(contract iceberg.Contract, body []byte) error {
-	if !contract.ChangesProperties && contract.NewName == "" {
+	mayHaveEmptyName := contract.NewName != "" && (bytes.Contains(body, []byte(`""`)) || bytes.Contains(body, []byte("null")))
+	if !contract.ChangesProperties && !mayHaveEmptyName {
 		return nil
 	}
 	fields, _ := propertiesOf(body) // a non-object has no fields
@@ -91,14 +93,15 @@ func withEmptyList(op *runtime.Operation, result any) any {
 	if contract.List == "" || original.Kind() != reflect.Pointer || original.Elem().Kind() != reflect.Struct {
 		return result
 	}
+	if field, _ := findField(original, contract.List); !field.IsValid() || !field.IsZero() {
+		return result
+	}
 	complete := reflect.New(original.Type().Elem())
 	complete.Elem().Set(original.Elem())
-	if field, _ := findField(complete, contract.List); field.IsValid() && field.IsZero() {
-		// The field is a slice, a pointer to one, or a nullable. If an application's spec gives it
-		// another type, it stays absent.
-		if json.Unmarshal([]byte("[]"), field.Addr().Interface()) == nil {
-			return complete.Interface()
-		}
+	// The field is a slice, a pointer to one, or a nullable. If an application's spec gives it
+	// another type, it stays absent.
+	if field, _ := findField(complete, contract.List); json.Unmarshal([]byte("[]"), field.Addr().Interface()) != nil {
+		return result
 	}
-	return result
+	return complete.Interface()
 }

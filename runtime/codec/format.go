@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/google/uuid"
 )
 
 // formatCheck returns the check for a format. An unknown format allows all values.
@@ -36,7 +38,7 @@ var formats = map[string]func(string) bool{
 	"duration": func(text string) bool {
 		return hasDurationUnits(text) && !strings.HasSuffix(text, "P") && !strings.HasSuffix(text, "T")
 	},
-	"uuid": matcher(`^(?i)[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`),
+	"uuid": func(text string) bool { return len(text) == 36 && uuid.Validate(text) == nil }, // only the standard form
 	"email": func(text string) bool {
 		_, err := mail.ParseAddress("<" + text + ">")
 		if err != nil {

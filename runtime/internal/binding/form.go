@@ -55,6 +55,7 @@ func hashParts(contentType string, body []byte, sortedNames int) []byte {
 	form.add("charset", parameters["charset"])
 	fields := map[string]*fieldHash{}
 	parts := multipart.NewReader(bytes.NewReader(body), parameters["boundary"])
+	content := bytes.NewBuffer(make([]byte, 0, len(body)+bytes.MinRead)) // fits any part
 	for {
 		part, err := parts.NextRawPart()
 		if err == io.EOF { // a wrapped io.EOF means that the body is incomplete
@@ -67,7 +68,7 @@ func hashParts(contentType string, body []byte, sortedNames int) []byte {
 		if fields[name] == nil && len(fields) < sortedNames && !strings.Contains(name, groupMark) {
 			fields[name] = newFieldHash()
 		}
-		if cmp.Or(fields[name], form).addPart(part) != nil {
+		if cmp.Or(fields[name], form).addPart(part, content) != nil {
 			return nil
 		}
 	}
@@ -78,11 +79,13 @@ func hashParts(contentType string, body []byte, sortedNames int) []byte {
 	return form.hash.Sum(nil)
 }
 
-func (h *fieldHash) addPart(part *multipart.Part) error {
+// addPart hashes a part, and overwrites content with its body.
+func (h *fieldHash) addPart(part *multipart.Part, content *bytes.Buffer) error {
 	for _, name := range slices.Sorted(maps.Keys(part.Header)) {
 		h.add("header", append([]string{name}, part.Header[name]...)...)
 	}
-	content, err := io.ReadAll(part)
-	h.addBytes("content", content)
+	content.Reset()
+	_, err := content.ReadFrom(part)
+	h.addBytes("content", content.Bytes())
 	return err
 }
