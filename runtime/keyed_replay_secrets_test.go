@@ -21,7 +21,7 @@ func TestSecretsAreNotStored(t *testing.T) {
 		const body = `{"metadata-location":"s3://w/1","metadata":{"snapshot-id":9007199254740993,"a":"<&>"},` +
 			`"config":{"s3.access-key-id":"hidden","s3.secret-access-key":"hidden","client.region":"eu"},` +
 			`"storage-credentials":[{"prefix":"s3://w","config":{"s3.secret-access-key":"hidden"}}]}`
-		const stored = `{"config":{"client.region":"eu"},"metadata":{"a":"<&>","snapshot-id":9007199254740993},"metadata-location":"s3://w/1"}`
+		const stored = `{"config":{"client.region":"eu"},"metadata":{"snapshot-id":9007199254740993,"a":"<&>"},"metadata-location":"s3://w/1"}`
 		server := newServer(t, respondWith(200, body))
 		r := request{key: newKey()}
 		server.send(r).want(200, body)

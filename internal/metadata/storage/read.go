@@ -6,7 +6,6 @@ import (
 	"bufio"
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -130,7 +129,7 @@ func parsedEntries(text []byte) int64 {
 // CheckStored returns an error unless a stored file is valid JSON. Its text is copied into
 // responses and later versions without further validation.
 func CheckStored(location string, text []byte) error {
-	if !json.Valid(text) {
+	if !jsonread.ValidStandard(text) {
 		return fmt.Errorf("metadata file %s is not valid JSON", location)
 	}
 	return nil

@@ -96,8 +96,15 @@ var (
 
 // HasSignedURL reports whether text contains a signed URL, which grants access to its file.
 func HasSignedURL(text []byte) bool {
-	hasQuery := bytes.IndexByte(text, '?') >= 0 || bytes.Contains(text, []byte("%3F")) || bytes.Contains(text, []byte("%3f"))
-	return hasQuery && hasSignatureName(bytes.ToLower(text)) && signedURL.Match(text)
+	return len(text) > len("?sig=") && hasQuery(text) && hasSignatureName(bytes.ToLower(text)) && signedURL.Match(text)
+}
+
+// hasQuery reports whether text contains a question mark, which may be percent-encoded.
+func hasQuery(text []byte) bool {
+	if bytes.IndexByte(text, '?') >= 0 {
+		return true
+	}
+	return bytes.IndexByte(text, '%') >= 0 && (bytes.Contains(text, []byte("%3F")) || bytes.Contains(text, []byte("%3f")))
 }
 
 // hasSignatureName is a cheap prefilter for the regular expression, which is slow on long input

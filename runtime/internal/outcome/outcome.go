@@ -4,15 +4,13 @@
 package outcome
 
 import (
-	"encoding/json"
 	"errors"
 	"net/http"
 	"slices"
 	"strings"
 
-	"github.com/klauspost/compress/zstd"
-
 	"github.com/onceberg/onceberg/internal/metadata/compression"
+	"github.com/onceberg/onceberg/internal/wire/jsonread"
 	"github.com/onceberg/onceberg/internal/wire/secretname"
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/store"
@@ -97,7 +95,12 @@ func (p *Policy) HasTokenInURL(header http.Header) bool {
 func IsSigned(value string) bool { return secretname.HasSignedURL([]byte(value)) }
 
 // SecretsIn returns the secrets that the spec declares, plus any others found in body.
-func (p *Policy) SecretsIn(body []byte) []Secret { return p.secretsIn(body, false) }
+func (p *Policy) SecretsIn(body []byte) []Secret { return p.secretsIn("", body, false) }
+
+// SecretsInField is SecretsIn for a body with a single field, and saves copying value into one.
+func (p *Policy) SecretsInField(name string, value []byte) []Secret {
+	return p.secretsIn(name, value, false)
+}
 
 // HasSecret reports whether body contains a declared or undeclared secret.
 func (p *Policy) HasSecret(body []byte) bool {
@@ -106,7 +109,7 @@ func (p *Policy) HasSecret(body []byte) bool {
 
 // HasErrorSecret reports whether the body of an error contains a secret field.
 func (p *Policy) HasErrorSecret(header http.Header, body []byte) bool {
-	if secrets := slices.Concat(p.secretsIn(body, true), p.ErrorSecrets); len(secrets) > 0 {
+	if secrets := slices.Concat(p.secretsIn("", body, true), p.ErrorSecrets); len(secrets) > 0 {
 		if safe, isJSON := RemoveSecrets(body, secrets); isJSON {
 			return !slices.Equal(safe, body)
 		}
@@ -116,9 +119,9 @@ func (p *Policy) HasErrorSecret(header http.Header, body []byte) bool {
 	return len(p.ErrorSecrets) > 0 && len(body) > 0 && !isText
 }
 
-func (p *Policy) secretsIn(body []byte, isError bool) []Secret {
+func (p *Policy) secretsIn(field string, body []byte, isError bool) []Secret {
 	isStored := func(s Secret) bool { return slices.ContainsFunc(s.Path(), p.IsStoredField) }
-	return slices.Concat(p.Secrets, slices.DeleteFunc(undeclaredSecrets(body, p.IsIceberg, isError), isStored))
+	return slices.Concat(p.Secrets, slices.DeleteFunc(undeclaredSecrets(field, body, p.IsIceberg, isError), isStored))
 }
 
 // IsStoredField reports whether name is one of p.StoredFields, in any case.
@@ -129,15 +132,16 @@ func (p *Policy) IsStoredField(name string) bool {
 // SetBody stores a copy of body in an outcome, compressing it if it is large.
 func SetBody(o *store.Outcome, body []byte) {
 	o.Kind = store.KindBody
-	o.Payload = slices.Clone(body)
 	if len(body) >= minCompressedBody {
 		if compressed := compression.Zstd(body); len(compressed) < len(body) {
 			o.Kind = store.KindZstd
 			o.Payload = compressed
+			return
 		}
 	}
+	o.Payload = slices.Clone(body)
 	// A replay would mistake the handler's invalid JSON for a corrupt record.
-	if o.Kind == store.KindBody && hasInvalidJSON(o) {
+	if hasInvalidJSON(o) {
 		if len(body) == 0 {
 			o.Header.Del("Content-Type")
 		} else {
@@ -150,7 +154,7 @@ func SetBody(o *store.Outcome, body []byte) {
 // hasInvalidJSON reports whether an uncompressed body is declared as JSON but isn't valid.
 func hasInvalidJSON(o *store.Outcome) bool {
 	promisesJSON := len(o.Header["Content-Type"]) > 0 && httpmsg.IsJSON(o.Header)
-	return promisesJSON && httpmsg.AllowsBody(o.Status) && !json.Valid(o.Payload)
+	return promisesJSON && httpmsg.AllowsBody(o.Status) && !jsonread.ValidStandard(o.Payload)
 }
 
 // minCompressedBody is the size in bytes of the smallest body that is worth compressing.
@@ -165,7 +169,7 @@ func Body(o *store.Outcome) ([]byte, error) {
 		}
 		return o.Payload, nil
 	case store.KindZstd:
-		body, err := decompress(o.Payload)
+		body, err := compression.Unzstd(o.Payload, httpmsg.MaxBody)
 		if err != nil || len(o.Payload) == 0 {
 			return nil, errors.New("its body cannot be decompressed")
 		}
@@ -174,17 +178,6 @@ func Body(o *store.Outcome) ([]byte, error) {
 		return nil, errors.New("the response was too large to store")
 	}
 	return nil, errors.New("its kind is unknown")
-}
-
-// decompress decodes a stored body. It creates a decoder for each call because a decoder contains a
-// channel: if a shared one were created inside synctest.Test, the next test would crash.
-func decompress(compressed []byte) ([]byte, error) {
-	d, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(httpmsg.MaxBody))
-	if err != nil {
-		return nil, err
-	}
-	defer d.Close()
-	return d.DecodeAll(compressed, nil)
 }
 
 // HasData reports whether a stored response is a success with a body or a secret.

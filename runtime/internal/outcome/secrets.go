@@ -3,12 +3,14 @@ package outcome
 import (
 	"bytes"
 	"encoding/json"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/onceberg/onceberg/internal/wire/jsonread"
 	"github.com/onceberg/onceberg/internal/wire/secretname"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
@@ -44,13 +46,18 @@ func HasSecret(body []byte, secrets []Secret) bool {
 // RemoveSecrets returns a JSON body with secrets removed. It returns false if the body is not JSON,
 // or is a kind of value that the pointers can't address. Such a body must not be stored.
 func RemoveSecrets(body []byte, secrets []Secret) (safe []byte, ok bool) {
-	decoder := json.NewDecoder(bytes.NewReader(body))
+	// Fields that no pointer enters, such as a table's metadata, are not decoded.
+	text, untouched := body, httpmsg.SplitObject(body)
+	if untouched != nil {
+		text = takeFields(untouched, secrets).Text()
+	}
+	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.UseNumber()
 	var value any
 	if err := decoder.Decode(&value); err != nil {
 		return nil, false
 	}
-	hasTrailingText := len(bytes.TrimSpace(body[decoder.InputOffset():])) > 0
+	hasTrailingText := len(bytes.TrimSpace(text[decoder.InputOffset():])) > 0
 	if hasTrailingText || !canLocate(secrets, value) {
 		return nil, false
 	}
@@ -63,7 +70,27 @@ func RemoveSecrets(body []byte, secrets []Secret) (safe []byte, ok bool) {
 		return body, true
 	}
 	safe, err := jsoncodec.Marshal(value)
+	if len(untouched) > 0 {
+		maps.Copy(untouched, httpmsg.SplitObject(safe))
+		safe = untouched.Text()
+	}
 	return safe, err == nil
+}
+
+// takeFields moves the fields that secrets can match from body to the result.
+func takeFields(body httpmsg.Object, secrets []Secret) httpmsg.Object {
+	isFirst := map[string]bool{}
+	for _, secret := range secrets {
+		isFirst[secret.Path()[0]] = true
+	}
+	taken := httpmsg.Object{}
+	for name, value := range body {
+		if isFirst[name] || isFirst["*"] || isFirst["**"] {
+			taken[name] = value
+			delete(body, name)
+		}
+	}
+	return taken
 }
 
 // canLocate reports whether the pointers in secrets can address a decoded body of this type.

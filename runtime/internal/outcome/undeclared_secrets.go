@@ -2,7 +2,6 @@ package outcome
 
 import (
 	"bytes"
-	"encoding/json"
 	"regexp"
 	"slices"
 	"strconv"
@@ -18,18 +17,25 @@ import (
 
 // undeclaredSecrets returns the signed URLs in a body, and settings with names like
 // s3.secret-access-key. If isIceberg is true, it also returns the secrets in the fields that
-// Iceberg uses for settings and credentials, whose names mean other things in other APIs.
-func undeclaredSecrets(body []byte, isIceberg, isError bool) []Secret {
+// Iceberg uses for settings and credentials, whose names mean other things in other APIs. If field
+// is not empty, body is the value of that field of a response.
+func undeclaredSecrets(field string, body []byte, isIceberg, isError bool) []Secret {
+	s := secretScan{json: jsonread.NewStandard(body), isIceberg: isIceberg, isError: isError, path: make([][]byte, 0, 8)}
+	if s.root(field); s.json.Done() {
+		return s.found
+	}
+
 	// Plain text and XML have no field to remove, so the whole body is secret.
-	if bytes.ContainsAny(body, "?%") && !json.Valid(body) && secretname.HasSignedURL(body) {
+	if secretname.HasSignedURL(body) {
 		return []Secret{{Pointer: ""}}
 	}
-	s := secretScan{json: jsonread.NewLenient(body), isIceberg: isIceberg, isError: isError}
 	if !isIceberg && formStart.Match(body) && s.hasSecretParameter("?"+string(body)) {
 		return []Secret{{Pointer: ""}}
 	}
+	s.json = jsonread.NewLenient(body)
+	s.found = nil
 	for s.json.Peek() != 0 { // the body may be newline-delimited JSON
-		s.value()
+		s.root(field)
 	}
 	return s.found
 }
@@ -44,6 +50,15 @@ type secretScan struct {
 	isError   bool
 	path      [][]byte // the names and indexes that lead to the current value
 	found     []Secret
+}
+
+// root reads a whole response or, if field is not empty, the value of that field.
+func (s *secretScan) root(field string) {
+	if field == "" {
+		s.value()
+	} else {
+		s.child([]byte(field), false)
+	}
 }
 
 // value reads the next value.
@@ -84,28 +99,29 @@ func (s *secretScan) child(name []byte, isSetting bool) {
 
 // isSecret reports whether the entire next value is a secret, without consuming it.
 func (s *secretScan) isSecret(name []byte, isSetting bool) bool {
-	next := s.json // reading from a copy does not advance s.json
-	isText := next.Peek() == '"'
+	kind := s.json.Peek()
+	isText := kind == '"'
 	// In a settings map, any value except a boolean may be a secret. Elsewhere, only a string with
 	// a setting's name can be.
-	mayBeSecretSetting := isSetting && !slices.Contains([]byte{'t', 'f'}, next.Peek())
+	mayBeSecretSetting := isSetting && kind != 't' && kind != 'f'
 	if isText && !isSetting {
 		mayBeSecretSetting = secretname.IsSetting(name)
 	}
 	if mayBeSecretSetting {
-		if secretname.Matches(string(name)) {
-			return true
-		}
-		return isText && secretname.InURL(string(next.Text()))
+		next := s.json // reading from a copy does not advance s.json
+		return secretname.Matches(string(name)) || (isText && secretname.InURL(string(next.Text())))
 	}
 
-	if !s.isIceberg {
-		return s.isSecretOfOtherAPI(name, next)
-	}
-	if isText && len(s.path) == 1 && string(name) == "config" { // can't be split into settings
+	switch {
+	case !s.isIceberg:
+		return s.isSecretOfOtherAPI(name, s.json)
+	case isText && len(s.path) == 1 && string(name) == "config": // can't be split into settings
 		return true
+	case secretname.IsCredentialsField(string(name)):
+		next := s.json
+		return !slices.Contains([]string{"null", "true", "false", "[]", "{}"}, string(next.Value()))
 	}
-	return secretname.IsCredentialsField(string(name)) && !slices.Contains([]string{"null", "true", "false", "[]", "{}"}, string(next.Value()))
+	return false
 }
 
 // minSecretLength is the length below which a value is rarely a secret.

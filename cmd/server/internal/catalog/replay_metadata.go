@@ -56,7 +56,10 @@ func (c *Catalog) metadataForReplay(ctx context.Context, s replaySummary, kind d
 
 // readCopy returns the metadata in s.Copy.
 func (s replaySummary) readCopy(ctx context.Context, kind database.Kind) (file entry.Content, _ error) {
-	text, err := compression.Decompress(s.Copy, compression.MaxSize, func(size int64) error { return work.Reserve(ctx, size) })
+	if err := work.Reserve(ctx, compression.ZstdSize(s.Copy)); err != nil {
+		return file, fmt.Errorf("cannot reserve memory for the metadata in the summary: %w", err)
+	}
+	text, err := compression.Unzstd(s.Copy, compression.MaxSize)
 	if err != nil {
 		return file, fmt.Errorf("cannot read the metadata in the summary: %w", err)
 	}
