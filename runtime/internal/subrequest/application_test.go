@@ -49,7 +49,7 @@ func newSender(server http.HandlerFunc) (*subrequest.Sender, *application) {
 	app := &application{}
 	op := iceberg.ByID("dropTable")
 	r := httptest.NewRequest(op.Method, "/api/v1/p"+table, nil)
-	return &subrequest.Sender{Request: subrequest.Request{
+	return &subrequest.Sender{Request: &subrequest.Request{
 		Server:     &subrequest.Server{Logger: slog.New(slog.DiscardHandler), Work: app, Routes: app, Separators: &separators.Table{}},
 		HTTP:       r,
 		Operation:  subrequest.Operation{Method: op.Method, Path: iceberg.BasePath + op.Path, KeyHeader: "Idempotency-Key", Iceberg: &op},

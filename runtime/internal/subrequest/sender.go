@@ -32,7 +32,7 @@ import (
 // Sender sends the subrequests for one pass of a request through the middleware. It is ready to use
 // once Request is set.
 type Sender struct {
-	Request
+	*Request // a pointer, because every request has a Sender but few use it
 
 	wasAccepted  bool      // see WasAccepted
 	denied       int       // the number of denied subrequests
