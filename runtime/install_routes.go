@@ -3,6 +3,7 @@ package runtime
 import (
 	"fmt"
 	"net/http"
+	"net/url"
 	"path"
 	"slices"
 	"strings"
@@ -82,7 +83,7 @@ func (g *Guard) withoutBase(escaped string) string {
 
 // refuseAmbiguity panics if a base path could make the guard authorize the wrong operation or ignore
 // a key.
-func (g *Guard) refuseAmbiguity(routes routeTable) {
+func (g *Guard) refuseAmbiguity(routes []route) {
 	if g.cfg.BasePath != "" {
 		return
 	}
@@ -118,28 +119,40 @@ type route struct {
 }
 
 // routeTable looks up operations by path suffix.
-type routeTable []route
+type routeTable struct {
+	list []route // in order of precedence
+	// byMethod holds the positions in list. Its patterns are reversed, because the base path is unknown.
+	byMethod map[string]*pathmatch.Index
+}
 
-func newRoutes(operations []*Operation) (routes routeTable) {
+func newRoutes(operations []*Operation) *routeTable {
+	routes := &routeTable{byMethod: map[string]*pathmatch.Index{}}
 	for _, op := range operations {
-		routes = append(routes, route{newEndpoint(op), pathtemplate.NewSuffix(op.Path)})
+		routes.list = append(routes.list, route{newEndpoint(op), pathtemplate.NewSuffix(op.Path)})
+		routes.byMethod[op.Method] = &pathmatch.Index{}
 	}
-	slices.SortStableFunc(routes, func(a, b route) int { return a.Compare(b.Suffix) })
+	slices.SortStableFunc(routes.list, func(a, b route) int { return a.Compare(b.Suffix) })
+	for i, r := range routes.list {
+		var pattern []string
+		for _, text := range slices.Backward(r.Tail) {
+			if strings.ContainsAny(text, "{%") { // route.match checks the segment
+				text = pathmatch.Wildcard
+			}
+			pattern = append(pattern, text)
+		}
+		routes.byMethod[r.op.Method].Add(i, pattern)
+	}
 	return routes
 }
 
 // find returns a request's operation and path parameters, or nil. It also matches the variations
 // that routers commonly accept, because keys on those requests must not be ignored.
-func (routes routeTable) find(method, escaped string) (*endpoint, []pathmatch.Value) {
-	segments := slices.AppendSeq(make([]string, 0, 16), strings.SplitSeq(escaped, "/"))[1:]
-	for i := range routes {
-		r := &routes[i]
-		if r.op.Method != method {
-			continue
-		}
-		if values, ok := r.match(segments); ok {
-			return &r.endpoint, values
-		}
+func (routes *routeTable) find(method, escaped string) (*endpoint, []pathmatch.Value) {
+	if routes.byMethod[method] == nil && method != http.MethodHead {
+		return nil, nil
+	}
+	if op, values := routes.findExact(method, escaped); op != nil {
+		return op, values
 	}
 	if clean := path.Clean("/" + escaped); clean != escaped {
 		return routes.find(method, clean)
@@ -152,6 +165,32 @@ func (routes routeTable) find(method, escaped string) (*endpoint, []pathmatch.Va
 	// Gin and gorilla/mux route by the decoded path.
 	if decoded := pathmatch.SlashDecoder.Replace(escaped); decoded != escaped {
 		return routes.find(method, decoded)
+	}
+	return nil, nil
+}
+
+// findExact is like find, but tries no variations.
+func (routes *routeTable) findExact(method, escaped string) (*endpoint, []pathmatch.Value) {
+	index := routes.byMethod[method]
+	if index == nil {
+		return nil, nil
+	}
+	segments := pathmatch.AppendSegments(make([]string, 0, 16), escaped)[1:]
+	reversed := append(make([]string, 0, 16), segments...)
+	slices.Reverse(reversed)
+	if strings.Contains(escaped, "%") {
+		for i, segment := range reversed {
+			reversed[i], _ = url.PathUnescape(segment)
+		}
+	}
+
+	candidates := index.AppendMatches(make([]int, 0, 8), reversed)
+	slices.Sort(candidates)
+	for _, i := range candidates {
+		r := &routes.list[i]
+		if values, ok := r.match(segments); ok {
+			return &r.endpoint, values
+		}
 	}
 	return nil, nil
 }
@@ -187,7 +226,7 @@ type servedOperations struct {
 	operations []*Operation
 	paths      []string                // of GET operations; append-only
 	generated  map[*Operation]endpoint // by counterpart in IcebergOperations
-	table      routeTable              // built lazily by routes
+	table      *routeTable             // built lazily by routes
 
 	// These maps are keyed by endpoint.route.
 	inMiddleware map[string]bool
@@ -328,7 +367,7 @@ func (s *servedOperations) list() []*Operation {
 
 // routes returns the route table for all operations. It is cached, because every rejected keyed
 // request needs it.
-func (s *servedOperations) routes() routeTable {
+func (s *servedOperations) routes() *routeTable {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.table == nil {

@@ -158,10 +158,14 @@ type errorFormatKey struct{}
 // withErrorFormat returns a request for which writeError applies Config.ErrorBody and
 // op.ErrorMediaType.
 func (g *Guard) withErrorFormat(r *http.Request, op *Operation) *http.Request {
-	if g.cfg.ErrorBody == nil && op.ErrorMediaType == "" {
+	if !g.hasErrorFormat(op) {
 		return r
 	}
 	return r.WithContext(context.WithValue(r.Context(), errorFormatKey{}, errorFormat{op.ErrorMediaType, g}))
+}
+
+func (g *Guard) hasErrorFormat(op *Operation) bool {
+	return g.cfg.ErrorBody != nil || op.ErrorMediaType != ""
 }
 
 // problem is an RFC 9457 error body.

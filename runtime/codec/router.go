@@ -8,6 +8,7 @@ import (
 	"github.com/onceberg/onceberg/internal/wire/pathtemplate"
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/runtime/internal/pathmatch"
 )
 
 // router routes requests by their escaped path. http.ServeMux is unsuitable because it redirects
@@ -85,7 +86,7 @@ func (r *router) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 		path = request.URL.EscapedPath()
 	}
 	var allowed []string
-	if handler := r.root.find(strings.Split(path, "/"), request.Method, &allowed); handler != nil {
+	if handler := r.root.find(pathmatch.AppendSegments(make([]string, 0, 16), path), request.Method, &allowed); handler != nil {
 		if _, isGuarded := handler.(entry.Guarded); isGuarded {
 			request = entry.Mark(request, r)
 		}

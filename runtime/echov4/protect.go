@@ -98,7 +98,7 @@ func dispatchSubrequests(next echo.HandlerFunc) echo.HandlerFunc {
 func wrapEcho(e *echo.Echo, pass *entry.SecondPass, outer http.Handler) {
 	isFirst := prepend(e, func(next echo.HandlerFunc) echo.HandlerFunc {
 		return func(c echo.Context) error {
-			if !pass.HasSent(c.Request()) {
+			if pass.IsNeeded(c.Request()) {
 				outer.ServeHTTP(c.Response().Writer, c.Request())
 				return nil
 			}

@@ -83,7 +83,7 @@ func subrequestRouter(c *echo.Context, pass *entry.SecondPass, later func() echo
 func wrapEcho(e *echo.Echo, pass *entry.SecondPass, outer http.Handler) {
 	prepend(e, func(next echo.HandlerFunc) echo.HandlerFunc {
 		return func(c *echo.Context) error {
-			if !pass.HasSent(c.Request()) {
+			if pass.IsNeeded(c.Request()) {
 				w := c.Response()
 				if response, ok := w.(*echo.Response); ok { // the second pass adds its own
 					w = response.ResponseWriter

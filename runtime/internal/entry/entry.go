@@ -31,19 +31,27 @@ type pointKey struct{}
 // Mark returns r with an entry point in its context. It returns r unchanged if an outer layer
 // already set one, and for GET and HEAD requests.
 func Mark(r *http.Request, server http.Handler) *http.Request {
-	if r.Method == http.MethodGet || r.Method == http.MethodHead || Of(r.Context()) != nil {
+	if !needsPoint(r) {
 		return r
 	}
-	m := &marked{Context: r.Context(), point: Point{Server: server, Request: r.Clone(r.Context())}}
-	m.request = *r.WithContext(m)
-	return &m.request
+	return r.WithContext(MarkedContext(r, server))
 }
 
-// marked combines a request, its context and its point in one allocation.
+// MarkedContext returns the context that Mark gives r. It saves a copy if r is about to be copied
+// anyway.
+func MarkedContext(r *http.Request, server http.Handler) context.Context {
+	if !needsPoint(r) {
+		return r.Context()
+	}
+	return &marked{Context: r.Context(), point: Point{Server: server, Request: r.Clone(r.Context())}}
+}
+
+func needsPoint(r *http.Request) bool { return !IsRead(r.Method) && Of(r.Context()) == nil }
+
+// marked combines a context and its point in one allocation.
 type marked struct {
 	context.Context
-	point   Point
-	request http.Request
+	point Point
 }
 
 func (m *marked) Value(key any) any {
@@ -106,6 +114,9 @@ type SecondPass struct {
 	// Package runtime sets both.
 	Inner func(next http.Handler) http.Handler
 	Log   *slog.Logger
+	// IgnoresReads is true if the outer layer does nothing for GET and HEAD requests, which then
+	// need no second pass.
+	IgnoresReads bool
 }
 
 // ServeHTTP implements http.Handler.
@@ -114,18 +125,23 @@ func (s *SecondPass) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // ServeWith serves a copy of r with a different context and copies the server's changes back; see
-// Copy. If server is a SecondPass, one copy serves for both.
+// Copy.
 func ServeWith(ctx context.Context, server http.Handler, w http.ResponseWriter, r *http.Request) {
-	var copied *http.Request
-	if pass, ok := server.(*SecondPass); ok {
-		p := &passed{Context: ctx, pass: pass}
-		p.request = *r.WithContext(p)
-		server, copied = pass.Router, &p.request
-	} else {
-		copied = r.WithContext(ctx)
-	}
+	server, copied := CopyFor(ctx, server, r)
 	defer Track(r, copied).CopyBack()
 	server.ServeHTTP(w, copied)
+}
+
+// CopyFor returns a copy of r with a different context, and the handler to pass it to. If server is
+// a SecondPass, that is its router, which saves another copy.
+func CopyFor(ctx context.Context, server http.Handler, r *http.Request) (http.Handler, *http.Request) {
+	pass, ok := server.(*SecondPass)
+	if !ok {
+		return server, r.WithContext(ctx)
+	}
+	p := &passed{Context: ctx, pass: pass}
+	p.request = *r.WithContext(p)
+	return pass.Router, &p.request
 }
 
 // passed combines the request and context of a second pass in one allocation.
@@ -142,5 +158,13 @@ func (p *passed) Value(key any) any {
 	return p.Context.Value(key)
 }
 
-// HasSent reports whether r came through s.ServeHTTP.
-func (s *SecondPass) HasSent(r *http.Request) bool { return r.Context().Value(s) != nil }
+// IsNeeded reports whether r has yet to pass through the outer layer and s.ServeHTTP.
+func (s *SecondPass) IsNeeded(r *http.Request) bool {
+	if s.IgnoresReads && IsRead(r.Method) {
+		return false
+	}
+	return r.Context().Value(s) == nil
+}
+
+// IsRead reports whether method is GET or HEAD.
+func IsRead(method string) bool { return method == http.MethodGet || method == http.MethodHead }

@@ -4,8 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
-	"strings"
 
 	"github.com/onceberg/onceberg/runtime"
 )
@@ -29,11 +27,7 @@ func (a *API[C]) UnknownPath(c C, notFound error) error {
 // resemblesAPIPath reports whether r's path starts like one of the API's, as /v1/nope does. For
 // other paths, middleware may depend on the router's 404; Echo's Static uses it to serve a web
 // application's index page.
-func (a *API[C]) resemblesAPIPath(r *http.Request) bool {
-	path := routedPath(r)
-	length := strings.Count(a.base, "/") + 2 // the segments of the group's path, and one more
-	return slices.ContainsFunc(a.roots, func(root []string) bool { return beginsWith(path, root[:min(length, len(root))]) })
-}
+func (a *API[C]) resemblesAPIPath(r *http.Request) bool { return beginsWithAny(r, &a.beginnings) }
 
 // ShowStatus sets the context's status to the one that the client will get, if the ErrorWriter is
 // going to replace the error handler's response.

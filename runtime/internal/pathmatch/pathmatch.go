@@ -16,13 +16,22 @@ import (
 // Value is a path parameter. Raw is its text before decoding.
 type Value struct{ Name, Raw string }
 
+// AppendSegments appends the parts of path between its slashes, as strings.Split returns them.
+func AppendSegments(segments []string, path string) []string {
+	start := 0
+	for i := range len(path) { // segments are too short for strings.IndexByte to pay off
+		if path[i] == '/' {
+			segments = append(segments, path[start:i])
+			start = i + 1
+		}
+	}
+	return append(segments, path[start:])
+}
+
 // Match matches a path template against the end of an escaped path, so that it works under any base
 // path. It returns the path parameters, or false if there is no match.
 func Match(template []string, path string) ([]Value, bool) {
-	segments := make([]string, 0, 16) // stays on the stack
-	for segment := range strings.SplitSeq(path, "/") {
-		segments = append(segments, segment)
-	}
+	segments := AppendSegments(make([]string, 0, 16), path) // stays on the stack
 	if len(segments) < len(template) {
 		return nil, false
 	}
@@ -48,8 +57,10 @@ func MatchEnd(template, segments []string) ([]Value, bool) {
 			if segments[i] == "" {
 				return nil, false
 			}
-		} else if decoded, _ := url.PathUnescape(segments[i]); decoded != text && !isSpellingOf(text, segments[i]) {
-			return nil, false
+		} else if !isSpellingOf(text, segments[i]) {
+			if decoded, _ := url.PathUnescape(segments[i]); decoded != text {
+				return nil, false
+			}
 		}
 	}
 	return ParametersIn(template, segments)
