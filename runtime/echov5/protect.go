@@ -21,6 +21,20 @@ import (
 // The guard and Config.Authorize run after the middleware already registered on e, and the guard's
 // subrequests bypass that middleware. Protect covers all routes, including those added later. If
 // you authenticate on a group, see Middleware.
+//
+// operations defaults to Iceberg's. For another API, pass its generated Operations, or its keys are
+// ignored and retries run again.
+//
+// # Migrating to generated handlers
+//
+// To move one route at a time, replace "router: none" in onceberg.yaml with your router, and call
+// [Mount] with the same guard:
+//
+//	echov5.Mount(e, group, api.Routes(functions, guard))
+//
+// List each moved route under oapi-codegen's exclude-operation-ids, because Mount panics rather
+// than replace it. Keep Protect, and Middleware on the routes that you still serve. A moved route's
+// errors use the generated format, and in two-phase mode the guard opens no transaction for it.
 func Protect(e *echo.Echo, guard *runtime.Guard, operations ...*runtime.Operation) {
 	if guard == nil {
 		return

@@ -18,6 +18,11 @@ func TestStubsPage(t *testing.T) {
 	t.Parallel()
 	r := manual.NewReader(t)
 	r.AddToPath(filepath.Dir(buildConform(t)))
+	checkout, err := filepath.Abs(root)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.Exports += "export ONCEBERG=" + testkit.ShellQuote(checkout) + "\n"
 	r.Machine = strings.NewReplacer(
 		"gen init --generate", initFromCheckout(t, r.Folder, ""),
 		"conform --token", "conform --pause 1ms --token",

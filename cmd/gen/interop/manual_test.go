@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/interop"
 	"github.com/onceberg/onceberg/internal/testkit/manual"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
@@ -87,6 +88,7 @@ func TestStarterManualKeepsOapiCodegen(t *testing.T) {
 	twoPhase, requests := cutAtStart("Add the guard")
 	transactional, _ := cutAtStart("Commit your rows with the response")
 	r := newReader(t)
+	r.Exports += "export ONCEBERG=" + testkit.ShellQuote(interop.Root) + "\n"
 	r.Follow(manual.Section(t, page, "The example service"))
 	r.Follow(twoPhase)
 
