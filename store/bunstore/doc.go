@@ -42,6 +42,31 @@
 // In bun hooks, event.DB and query.DB() refer to the pool rather than the transaction. On SQLite, a
 // hook that uses them during the transaction deadlocks until its context ends.
 //
+// # Misuse
+//
+// The store rolls back and fails a mutation, with an error that names the remedy, if it:
+//
+//   - passes [DB] or [Join] a pool other than the store's;
+//   - takes a session-level lock, with pg_advisory_lock or GET_LOCK;
+//   - runs a statement while rows from DB are open, on your own pgdriver pool;
+//   - succeeds with an unfinished nested transaction, unless that is on Join and only read, or its
+//     context was canceled, which rolls it back;
+//   - succeeds after a nested rollback that may have undone another goroutine's write.
+//
+// # bun's settings
+//
+// Set WithNamedArg, WithQueryHook and options on the bun.DB before you create the store. If they
+// differ between statements, set them on bun.NewDB(bunstore.Join(db.DB), dialect) and run statements
+// directly on that. Don't give it a connection resolver, which would take reads out of the
+// transaction.
+//
+// # Tenants
+//
+// To select a tenant on PostgreSQL, run SET LOCAL ROLE or SET LOCAL search_path and your statements
+// inside DB(ctx, db).RunInTx, which gives reads and two-phase mode a transaction too. In
+// transactional mode, the setting lasts until the request ends. The role needs no privileges on the
+// records table.
+//
 // # Statements while rows are open
 //
 // You can run a statement while iterating over rows on [Join], on SQLite, and on any PostgreSQL
@@ -55,7 +80,8 @@
 // # Your own pool
 //
 // Declare the pool's size with SetMaxOpenConns so that the store doesn't have to probe for it. The
-// store uses the pool in the background, so close the store first.
+// store uses the pool in the background, so close the store first. Allow at least 3 connections, so
+// that it can reserve one for heartbeats, or retries wait longer after a crash.
 //
 // pgdriver ignores context cancellation, so a blocked call returns only at the context deadline or
 // the driver's read timeout. Bound the wait with pgdriver.WithReadTimeout, or open the pool with

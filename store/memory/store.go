@@ -1,6 +1,7 @@
 // Package memory stores idempotency records in process memory. It is meant for tests, because other
 // nodes can't see the records and a restart loses them. A server should keep its records in a
-// database, with package store/sqlstore.
+// database, with package store/sqlstore. If your data outlives the process, set
+// runtime.Config.Volatile, because the previous process may have applied a key that has no record.
 //
 // A [Store] holds at most Options.MaxEntries records, and also rejects new keys while its payloads
 // total Options.MaxBytes or more. A single principal can use only half of each limit, which leaves
