@@ -26,12 +26,15 @@ func newInitCommand() *cobra.Command {
 			"With --generate, it writes only the spec, the settings, the generated package and its\n" +
 			"go:generate directive. Next to existing Go code, --spec or an existing configuration\n" +
 			"implies --generate. \"gen stubs\" then writes methods for you to fill in.\n\n" +
-			"--generate also accepts the spec of another API, which gets none of Iceberg's settings.\n" +
-			"gen reads that file in place if it is inside the module, and otherwise copies it.\n\n" +
+			"--generate also accepts the spec of another API, which gets none of Iceberg's settings.\n\n" +
+			"In a new project, init copies the file that --spec names, and gen then reads the copy. A\n" +
+			"spec that refers to other files is read in place, and so is another API's spec that is\n" +
+			"inside the module.\n\n" +
 			"To choose the module name, run \"go mod init\" first. If the directory or a parent has a\n" +
 			"go.mod, the server joins that module. init adds onceberg to go.mod, and updates go.sum\n" +
 			"and vendor. It lists the direct requirements and tools whose versions change, but not\n" +
-			"indirect ones. In a workspace, it adds the module to go.work unless GOWORK is off.\n\n" +
+			"indirect ones. In a workspace, it adds the module to go.work unless GOWORK is off.\n" +
+			"All modules there share one onceberg, so init may upgrade their dependencies too.\n\n" +
 			"An existing onceberg.yaml is extended with the settings that the server needs. Your\n" +
 			"other files are kept, except that --spec replaces your copy of Iceberg's spec; if you\n" +
 			"edited that copy, it is saved with an .old suffix. If init fails or is interrupted, it\n" +

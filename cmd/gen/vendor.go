@@ -17,8 +17,9 @@ func newVendorCommand() *cobra.Command {
 			"copy. Commit that directory, and run vendor again to upgrade it. It lists the direct\n" +
 			"requirements and tools whose versions change, but not indirect ones.\n\n" +
 			"CLONE defaults to the clone named in go.mod, or else the one gen was built from. In a\n" +
-			"workspace, all modules use the copy. If vendor fails or is interrupted, it restores all\n" +
-			"files.",
+			"workspace, vendor updates go.work so that all modules use the copy; run it in each module\n" +
+			"that you also build outside the workspace. If vendor fails or is interrupted, it restores\n" +
+			"all files.",
 		Example: "  gen vendor\n" +
 			"  go tool gen vendor ../onceberg && go generate ./...",
 		Args: cobra.MaximumNArgs(1),
