@@ -35,14 +35,28 @@ type Config struct {
 	// Only lists the operations to generate. If it is empty, all are generated.
 	Only []string `yaml:"only"`
 	// Also lists operations that accept a key although the spec does not declare it. "*" stands for
-	// every mutation that is neither in Except nor safe to repeat.
+	// every mutation that is neither in Except nor safe to repeat. The safe ones are Iceberg's
+	// getToken, reportMetrics and signRequest, and those whose rule has the effect "none"; gen doesn't
+	// warn that they lack a key.
 	Also []string `yaml:"also"`
 	// Except lists operations that ignore the key although the spec declares it. A Swagger
 	// operation that has more than one body is omitted instead.
 	Except []string `yaml:"except"`
-	// SecretFields lists additional response properties and headers that are secret.
+	// SecretFields lists additional response properties and headers that are secret. A name applies
+	// to every property that has it, and the flag replaces the file's list.
+	//
+	// gen detects secrets by property and header name, by "format: password", and by schema names
+	// like StorageCredential. A name alone doesn't make a boolean, an enum or a number secret, apart
+	// from codes such as cvv. The guard also finds undeclared ones, at any depth of a JSON response:
+	//
+	//   - signed URLs, and settings with names like s3.secret-access-key
+	//   - in other APIs, strings, form fields and "config" entries that are named like a secret, and
+	//     URLs with a password or such a parameter
+	//   - in a catalog, properties like key-management-credentials, and entries of "config",
+	//     "properties" or "headers" that are named like a secret or hold such a URL
 	SecretFields []string `yaml:"secret-fields"`
-	// StoredFields lists names that look like secrets but aren't.
+	// StoredFields lists names that look like secrets but aren't. It also accepts an enclosing
+	// property. For a URL's parameter, list the URL's property or header, such as Location.
 	StoredFields []string `yaml:"stored-fields"`
 	// Raw lists the schemas that become raw JSON in Go.
 	Raw []string `yaml:"raw"`
@@ -54,12 +68,18 @@ type Config struct {
 	// Summaries is the path of a file with one-line summaries, for FromSummaries.
 	Summaries string `yaml:"summaries"`
 
-	// Overlays lists the paths of OpenAPI Overlay files to apply to the spec, in order. Changes
-	// kept in overlays survive spec updates.
+	// Overlays lists the paths of OpenAPI Overlay files to apply to the spec, in order and before
+	// any other setting. An overlay's "extends" is ignored, and its $refs are relative to the spec.
+	//
+	// Each target is an RFC 9535 JSONPath query, and must match something, except in gen diff's old
+	// spec. "update" merges objects, appends to lists and replaces other values, and "remove: true"
+	// deletes the target. Targets follow no $ref except a path item's, so bundle a multi-file spec
+	// with gen import. Updating a $ref changes only that use; to change every use, update the
+	// component.
 	Overlays []string `yaml:"overlays"`
 
 	// ComparedHeaders and IgnoredHeaders adjust the list of declared headers and cookies that a
-	// retry must repeat.
+	// retry must repeat. For example, ignore a declared Host that your load balancer varies.
 	ComparedHeaders []string `yaml:"compared-headers"`
 	IgnoredHeaders  []string `yaml:"ignored-headers"`
 

@@ -45,13 +45,39 @@ const (
 
 // StatedRule is an entry of the "rules" setting, in which a project declares what an operation
 // does.
+//
+// The guard relies less on a derived rule, on a rule with only a load, and on rules for objects
+// other than namespaces, tables and views. If you implement the load, they allow only the
+// following, of which the first two need an object with a UUID:
+//
+//   - With Config.ConsistentReads, a drop or update reruns if the load shows an unchanged UUID and
+//     metadata.
+//   - Without a principal, a caller with different credentials gets the replay if it can load the
+//     object with the same UUID, and the load returns every property in the response.
+//   - Replays get fresh secrets if the load returns them, and otherwise an error.
+//
+// For update, commit and replace, a rejected retry of an applied request gets "state unknown"
+// instead of a 4xx.
 type StatedRule struct {
-	// Effect is as in runtime.Rule.
+	// Effect is one of these:
+	//
+	//	create          adds the object named in the body
+	//	drop            removes the object
+	//	update          changes it and writes a new metadata file
+	//	rename          moves it from source to destination; not for namespaces
+	//	register        acts like registerTable, on a table or view
+	//	commit          acts like updateTable or commitTransaction, on tables
+	//	plan            acts like planTableScan, on a table
+	//	replace         acts like replaceView, on a view
+	//	set-properties  acts like updateProperties, on a namespace
+	//	unknown         makes any other change
+	//	none            takes no key and changes nothing, so package client sends it like a read
 	Effect string `yaml:"effect"`
 	// Name is where the request names its object: "path", "body", "source-and-destination" or
 	// "table-changes". The default depends on the effect.
 	Name string `yaml:"name"`
-	// Load is the operationId of the GET operation that returns the object.
+	// Load is the operationId of the GET operation that returns the object. It must share the
+	// operation's version and base path.
 	Load string `yaml:"load"`
 	// UUID is the property of the load's "metadata" that identifies the object. It defaults to the
 	// one named after the object.

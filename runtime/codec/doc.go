@@ -1,5 +1,5 @@
 // Package codec implements the behavior shared by generated handlers. Other code needs only Route,
-// JoinRoutes and ErrOtherVariant.
+// JoinRoutes, Unmarshal and ErrOtherVariant.
 //
 // A handler reads its input from a Request with Required, Optional and Body, calls the API's
 // function, and writes the result with Respond. A JSON body is read in a single pass that checks
@@ -14,6 +14,78 @@
 // If a required union or raw JSON value is unset, the client gets 500 and the log names the field.
 // An unset partition value is sent as null.
 //
+// Iceberg's spec requires properties that valid data lacks, such as a version 1 snapshot's summary.
+// If you decoded one of Iceberg's own types from JSON that lacked a property, it stays absent while
+// the field is zero, unless it is a constant or readOnly. To send the zero value, delete the
+// property's JSON name from AdditionalProperties.
+//
+// An io.Reader that you return as "any" is read to its end, up to 64 MiB, then closed and sent like
+// bytes, or as JSON if the response has no other media type. Bytes that fit several media types are
+// sent as application/octet-stream, unless you set Content-Type with runtime.SetHeader.
+//
+// On models, jsoncodec.Marshal and [Unmarshal] are faster than encoding/json.
+//
+// # Request bodies and forms
+//
+// A JSON body without a schema holds a json.Number wherever a float64 might round, and one with
+// "format: binary" is a json.RawMessage. If an input has several body fields, JSONBody serves all
+// JSON media types that share a schema.
+//
+// A form must be UTF-8, or Latin-1 if the request says so. One that the spec declares with another
+// charset is passed on as bytes. A blank nullable field becomes null, except in url.Values.
+//
+// # Parameters
+//
+// Less common parameters have these types:
+//
+//	no type, or several                             string
+//	an integer enum with 8.0 or an oversized value  string, with a warning
+//	a tuple (prefixItems)                           []string
+//	either a list or a single value                 []string, not validated
+//	deepObject, or a list of objects in the query   url.Values, with keys as sent
+//	an object in the query                          url.Values, without other parameters' entries
+//	the same with "explode: false"                  url.Values, with one key per property
+//	any other object; the label and matrix styles   string, as sent
+//
+// If an optional parameter is nullable or has allowEmptyValue, an empty string counts as absent
+// unless it is a valid value. In a header list such as "a,,b", empty elements are dropped if they
+// fail validation, and never count toward minItems. NaN and Inf are rejected as numbers, in forms
+// too. OpenAPI says to ignore declarations of Accept and Content-Type, so those parameters may hold
+// any value, even an empty one.
+//
+// # Validation
+//
+// Validation deliberately differs from JSON Schema:
+//
+//   - An optional property set to null counts as absent, unless the object has
+//     additionalProperties. A nullable one counts as absent only if that satisfies a constraint
+//     such as "not" or "then".
+//   - A value may match several oneOf variants, as strings do in Iceberg's PrimitiveTypeValue,
+//     unless the variants only list required properties. For an either-or, declare their types
+//     outside it.
+//   - Without a type, "properties" implies an object and "items" an array. An empty enum is ignored.
+//   - Integers must fit in 64 bits. 2.0 is an integer, except in a discriminator's mapping or in the
+//     body of an Iceberg operation, where Java couldn't read it back. Between otherwise equal
+//     variants, a union prefers one for other numbers.
+//   - A time may lack an offset, and a duration may be negative.
+//   - The schemas in an allOf count as one for additionalProperties and the "unevaluated" keywords,
+//     which may also accept a required name or the properties of a variant that doesn't match.
+//   - If a spec has conditions or constrains property names, a repeated property may get 400.
+//   - A request gets 413 if its nested unions or subschemas would have it read more than 64 times.
+//
+// Iceberg's operations also accept what real clients send:
+//
+//   - A commit may omit requirements or updates, a snapshot its summary or operation, and a view its
+//     properties, summary or timestamp-ms. A namespace's removals may contain duplicates.
+//   - Commits are normalized: actions and types are lowercased, and the legacy names "updated" and
+//     "removed" become "updates" and "removals". A missing snapshot-id in assert-ref-snapshot-id
+//     becomes null, which decodes as 0 unless your spec declares it nullable.
+//   - Term and Iceberg 1.11's Expression aren't validated, because Java sends forms that the spec
+//     lacks. In the bundled spec's Predicate, an unknown type gets 400.
+//   - X-Iceberg-Access-Delegation may offer unknown mechanisms.
+//   - Your function must validate the variants of an OAuth token request, whose credentials may be
+//     in a header.
+//
 // # Unions
 //
 // A generated union has a Visit method, and AsX and FromX methods for each variant X:
@@ -23,8 +95,14 @@
 //   - AsX decodes one variant and returns [ErrOtherVariant] for any other.
 //   - FromX sets the union and its discriminator. If several discriminator values map to X, it uses
 //     the first unless you set the field yourself. It fails if a required union in X is unset.
+//     It writes a whole float or double as 2.0, because Iceberg's Java client rejects 2.
 //
 // # Inherited discriminators
+//
+// A discriminator without a oneOf yields a union of its subtypes. Without a mapping, each is
+// identified by its constant or its name, or by its enum's values if they rule out the name. If no
+// value identifies any variant, the discriminator is ignored. A numeric or boolean discriminator
+// needs a mapping entry, const or enum for each variant.
 //
 // A union that repeats a parent's discriminator inherits its mapping if an enum or const rules out
 // the schema names. Otherwise it expects those names, and gen warns. If a union inherits from a
