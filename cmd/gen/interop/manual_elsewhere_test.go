@@ -16,14 +16,16 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
+	"github.com/onceberg/onceberg/internal/testkit/interop"
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// This file runs the commands in the files that a reader saves from docs/tasks/deploy.md.
+// This file runs the commands in the files that docs/tasks/deploy.md tells a reader to save or copy.
 
 // buildElsewhere pushes the project, then runs its workflows and Dockerfile in fresh clones.
 func (r *reader) buildElsewhere() {
 	r.t.Log("the workflows and the Dockerfile")
+	r.Save(".github/workflows/spec.yaml", readFile(r.t, filepath.Join(interop.Root, "examples", "workflows", "spec.yaml")))
 	origin := r.push()
 	r.checkWorkflows(origin)
 	r.checkDockerfile(origin)
