@@ -58,6 +58,8 @@
 //
 // Without -scale, the first command runs the selection of make test, and -v adds counts. Scale 0.2
 // is the core job's selection, 1 is the default selection, and 10 has ten times as many cells.
+// Scale 10 passes too, but no CI job runs it. Some cells outside these samples fail, for the reasons
+// in docs/testing.md.
 //
 //	go test ./tests/matrix -v
 //	go test ./tests/matrix -v -scale 0.2
@@ -107,7 +109,8 @@
 //	go test ./tests/matrix -run TestMatrix -update
 //
 // With the default selection, TestReadmeSetupIsUnharmed also runs every cell of the README's setup
-// for Java 1.11 and 1.12, and accepts no limit.
+// for Java 1.11 and 1.12, and accepts no limit. The figures in docs/testing.md for that setup's other
+// clients include appends and overwrites by Java 1.6 and 1.9.2.
 //
 // # Other specs
 //

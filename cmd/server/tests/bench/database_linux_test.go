@@ -86,7 +86,8 @@ func startContenders(b *testing.B, name, binary, database string, clients int) [
 	return []*contender{{name: name, tables: tables, proxy: proxy}, keyed}
 }
 
-// BenchmarkCommits compares the rates of small commits with and without keys.
+// BenchmarkCommits compares the rates of small commits with and without keys. The results in
+// docs/testing.md are from an idle machine.
 func BenchmarkCommits(b *testing.B) {
 	current := buildServer(b)
 	for _, database := range []string{"postgres", "postgres-2ms", "sqlite"} {

@@ -16,6 +16,16 @@ import (
 
 // BenchmarkMemory reports a fresh server's peak memory under concurrent large requests. Clients
 // retry 503s until every request succeeds.
+//
+//	go test ./cmd/server/tests/bench -run '^$' -bench Memory -benchtime 1x -count 3
+//
+// With the default limits, on two cores of a virtual AMD EPYC:
+//
+//	requests                                     peak            503s
+//	100 commits of 12 MB                         720 to 728 MB   120 to 151
+//	200 loads of one table with 5,000 snapshots  111 to 120 MB   0
+//	200 loads of 100 such tables                 558 to 633 MB   30 to 54
+//	100 appends to 100 such tables               713 to 718 MB   25 to 51
 func BenchmarkMemory(b *testing.B) {
 	var properties []string
 	for i := range 12_000 {

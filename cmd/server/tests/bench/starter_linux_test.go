@@ -10,6 +10,10 @@ import (
 )
 
 // BenchmarkStarter compares the CPU time of the starter server and cmd/server at 5,000 snapshots.
+// On two cores of a virtual AMD EPYC and without gzip, the starter takes 35 ms for a keyed append and
+// 1.9 ms for a load.
+//
+//	go test -run '^$' -bench Starter -benchtime 5x ./cmd/server/tests/bench
 func BenchmarkStarter(b *testing.B) {
 	s, binary := newStorage(b.TempDir(), ""), testproc.Build(b, "../../../..", "./examples/catalog")
 	url, process := testproc.Serve(b, exec.Command(binary, "-listen=127.0.0.1:0", "-folder", s.location))

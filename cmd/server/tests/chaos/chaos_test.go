@@ -59,7 +59,10 @@
 //	make chaos CHAOS=10m        a long run; the results are also in bin/chaos.md
 //	CHAOS_SEED=7 make chaos     a run with the seed 7
 //
-// The results are in docs/testing.md.
+// The results in docs/testing.md are from CHAOS=5m on two busy cores of an AMD EPYC. They cover both
+// modes, TestFailover and TestPressure, with 20,170 lost responses, 428 killed and 66 frozen nodes,
+// and 109 database restarts or failovers. 39,942 of the changes were acknowledged, and most others
+// were rejected as conflicts.
 package chaos
 
 import (
