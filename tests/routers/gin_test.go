@@ -23,6 +23,13 @@ func onGin(b *backend, guard *runtime.Guard) *http.Server {
 	return server
 }
 
+// aroundGin uses the manual's snippet for net/http.
+func aroundGin(b *backend, guard *runtime.Guard) *http.Server {
+	engine := newGin(b)
+	engine.UseRawPath = true
+	return &http.Server{Handler: runtime.Protect(b.authenticate(useMiddleware(guard)(engine)), guard)}
+}
+
 func newGin(b *backend, middlewares ...gin.HandlerFunc) *gin.Engine {
 	engine := gin.New()
 	engine.Use(gin.Recovery())
@@ -41,6 +48,51 @@ func newGin(b *backend, middlewares ...gin.HandlerFunc) *gin.Engine {
 		})
 	}
 	return engine
+}
+
+// On Gin, another API needs the snippet for net/http, with authentication outside the engine.
+func TestGinWithOtherAPI(t *testing.T) {
+	t.Parallel()
+	operations := []*runtime.Operation{{
+		ID: "createOrder", Method: "POST", Path: "/orders", Status: 201, Idempotent: true, KeyHeader: "Idempotency-Key",
+		Rule: &runtime.Rule{Effect: "unknown"}, CheckKey: func(string) error { return nil },
+	}}
+	records, err := memory.New(memory.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	guard, err := runtime.NewGuard(records, runtime.Config{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer guard.Close(t.Context())
+	engine, runs := gin.New(), 0
+	engine.POST("/orders", func(c *gin.Context) {
+		runs++
+		c.JSON(http.StatusCreated, runs)
+	})
+
+	func() {
+		defer func() {
+			if message, _ := recover().(string); !strings.Contains(message, "before your authentication") {
+				t.Errorf("Protect without Middleware panicked with %q, want the reason", message)
+			}
+		}()
+		runtime.Protect(engine, guard, operations...)
+	}()
+
+	guarded := runtime.Middleware(guard, operations)(engine)
+	server := runtime.Protect(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		guarded.ServeHTTP(w, r.WithContext(runtime.WithPrincipal(r.Context(), r.Header.Get("Authorization"))))
+	}), guard, operations...)
+	for _, step := range []struct{ user, want string }{{"alice", "1"}, {"alice", "1"}, {"bob", "2"}} {
+		w, r := httptest.NewRecorder(), httptest.NewRequest("POST", "/orders", nil)
+		r.Header = http.Header{"Idempotency-Key": {"first"}, "Authorization": {step.user}}
+		server.ServeHTTP(w, r)
+		if w.Code != http.StatusCreated || w.Body.String() != step.want {
+			t.Errorf("%s got %d %s, want order %s", step.user, w.Code, w.Body, step.want)
+		}
+	}
 }
 
 // Gin sends 200 for a handler that returns at the guard's deadline.

@@ -41,6 +41,7 @@ func TestRecipes(t *testing.T) {
 		{"http", "", onServeMux},
 		{"http-mounted", "/catalog", belowServeMux},
 		{"gin", "", onGin},
+		{"gin-net-http-lines", "", aroundGin},
 		{"fiber2", "", onFiber2},
 		{"fiber3", "", onFiber3},
 		{"chi-readme", "", aroundChi},
