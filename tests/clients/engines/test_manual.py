@@ -16,14 +16,38 @@ def snippets(heading, language):
     """Returns a section's code blocks with the test servers' addresses substituted."""
     section = PAGE.read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
     for placeholder, variable in {
-        "http://127.0.0.1:8181": "ONCEBERG_TEST_URL",
         "http://127.0.0.1:8182": "ONCEBERG_TEST_URL",
-        "https://catalog.example.com": "ONCEBERG_TEST_URL",
         "http://minio:9000": "ONCEBERG_TEST_S3_ENDPOINT",
         "eu-central-1": "ONCEBERG_TEST_S3_REGION",
     }.items():
         section = section.replace(placeholder, os.environ.get(variable, placeholder))
     return [textwrap.dedent(block) for block in re.findall(f"```{language}\n(.*?)```", section, re.DOTALL)]
+
+
+def test_pyiceberg(tmp_path):
+    (program,) = snippets("Use the proxy", "python")
+    result = subprocess.run([sys.executable, "-c", program], cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert result.returncode == 0, result.stderr
+    assert f"```\n{result.stdout}```" in PAGE.read_text(), result.stdout
+
+
+def run_duckdb(statements):
+    import duckdb
+    from duckdb_extensions import import_extension
+    from duckdb_rows import EXTENSIONS
+
+    for extension in EXTENSIONS:
+        import_extension(extension)  # replaces INSTALL, which needs the internet
+    assert sorted(duckdb.connect().execute(statements).fetchall()) == [(1,), (2,), (3,)]
+
+
+def test_duckdb():
+    run_duckdb(snippets("DuckDB", "sql")[0])
+
+
+def test_duckdb_with_login():
+    statements, attach = snippets("DuckDB", "sql")[:2]
+    run_duckdb(re.sub("ATTACH .*\n", attach, statements))
 
 
 def test_spark(tmp_path):
@@ -60,7 +84,3 @@ def test_trino():
 def test_trino_with_login_and_s3():
     assert os.environ["ONCEBERG_TEST_S3_ENDPOINT"]
     run_trino(snippets("Trino", "properties")[1])
-
-
-def test_trino_with_proxy():
-    run_trino(snippets("Use the proxy", "properties")[0])

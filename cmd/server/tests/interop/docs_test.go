@@ -49,10 +49,10 @@ func TestDocumentedSnippets(t *testing.T) {
 	t.Parallel()
 	source := sourceOf(t, interop.ClientPath("engines")) + sourceOf(t, interop.ClientPath("s3")) + sourceOf(t, interop.ClientPath("python"))
 	for client, setting := range map[string]string{
-		"PyIceberg": `\.(\w+\()`,
-		"DuckDB":    `(?:,|GLOBAL) (\w+ )[=']`,
-		"Spark":     `"((?:spark|org)\.[^"]+)"`,
-		"Trino":     `(?m)^((?:iceberg|s3|local)\.[\w.-]+)=`,
+		"Use the proxy": `\.(\w+\()`,
+		"DuckDB":        `(?:,|GLOBAL) (\w+ )[=']`,
+		"Spark":         `"((?:spark|org)\.[^"]+)"`,
+		"Trino":         `(?m)^((?:iceberg|s3|local)\.[\w.-]+)=`,
 	} {
 		matches := regexp.MustCompile(setting).FindAllStringSubmatch(clientsSection(t, client), -1)
 		if len(matches) == 0 {
@@ -62,6 +62,18 @@ func TestDocumentedSnippets(t *testing.T) {
 			if !strings.Contains(source, match[1]) {
 				t.Errorf("%s: no test uses %s", client, match[1])
 			}
+		}
+	}
+}
+
+// TestDocumentedAddresses checks that no example connects an engine to the catalog's own port,
+// which would bypass the proxy.
+func TestDocumentedAddresses(t *testing.T) {
+	t.Parallel()
+	for _, block := range manual.CodeBlock.FindAllStringSubmatch(repositoryFile(t, clientsPage), -1) {
+		// Untagged blocks start the server and the proxy.
+		if block[1] != "" && strings.Contains(block[2], "127.0.0.1:8181") {
+			t.Errorf("this example bypasses the proxy:\n%s", block[2])
 		}
 	}
 }
@@ -128,7 +140,7 @@ func TestDocumentedEngines(t *testing.T) {
 }
 
 // faultTables holds the detailed results that the manual links to. If one changes, also update the
-// summary under "After a lost response" in docs/engines.md.
+// summaries under "After a lost response" in docs/engines.md and in cmd/proxy's documentation.
 const faultTables = `
 A gateway answers an applied statement with 503 and Retry-After. Each cell is the worst result across
 INSERT, UPDATE, DELETE and seven kinds of DDL. The catalog without keys is Apache's test server.

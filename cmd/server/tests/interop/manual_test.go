@@ -15,13 +15,25 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/interop"
 )
 
-// TestSnippets runs the snippets of docs/engines.md for Spark and Trino. It replaces only addresses and secrets.
+// TestSnippets runs the snippets of docs/engines.md through the proxy, except those for Flink and
+// ClickHouse. It replaces only addresses and secrets.
 func TestSnippets(t *testing.T) {
 	interop.SkipIfShort(t)
 	run := func(t *testing.T, subject interop.Subject, requirements, test string) {
 		interop.RunSuite(t, subject, interop.Suite{Name: test, AtLeast: 1, Run: interop.Pytest("engines", requirements, "test_manual.py::test_"+test)})
 	}
-	local := interop.Subject{Name: "manual", Start: startOnSQLite}
+	local := behindProxy(interop.Subject{Name: "manual", Start: startOnSQLite})
+	clients := write(t, t.TempDir(), "clients", fmt.Sprintf("CLIENT-ID %s engine\n", digest("SECRET")))
+	login := []string{"--auth.type=tokens", "--auth.clients-file=" + clients, "--auth.token-key-file=" + write(t, t.TempDir(), "token-key", digest("KEY"))}
+	t.Run("pyiceberg", func(t *testing.T) { run(t, local, interop.PyIceberg.Requirements, "pyiceberg") })
+	t.Run("duckdb", func(t *testing.T) {
+		run(t, local, interop.DuckDB.Requirements, "duckdb")
+		withLogin := interop.Subject{Name: "manual", Start: func(t *testing.T, r interop.Run) interop.Server {
+			r.Settings = login
+			return startOnSQLite(t, r)
+		}}
+		run(t, behindProxy(withLogin), interop.DuckDB.Requirements, "duckdb_with_login")
+	})
 	t.Run("spark", func(t *testing.T) { run(t, local, interop.Spark.Requirements, "spark") })
 	t.Run("trino", func(t *testing.T) {
 		t.Setenv("TRINO_URL", startTrino(t, ""))
@@ -29,15 +41,8 @@ func TestSnippets(t *testing.T) {
 		minio := testminio.Start(t)
 		t.Setenv("ONCEBERG_TEST_S3_ENDPOINT", string(minio.Endpoint))
 		t.Setenv("ONCEBERG_TEST_S3_REGION", testminio.Region)
-		clients := write(t, t.TempDir(), "clients", fmt.Sprintf("CLIENT-ID %s trino\ntrino %[1]s trino\n", digest("SECRET")))
-		login := []string{"--auth.type=tokens", "--auth.clients-file=" + clients, "--auth.token-key-file=" + write(t, t.TempDir(), "token-key", digest("KEY"))}
 		run(t, onMinIO(minio, login...), interop.Trino.Requirements, "trino_with_login_and_s3")
 		run(t, behindProxy(onMinIO(minio, login...)), interop.Trino.Requirements, "trino_with_login_and_s3")
-		withLogin := interop.Subject{Name: "manual", Start: func(t *testing.T, r interop.Run) interop.Server {
-			r.Settings = login
-			return startOnSQLite(t, r)
-		}}
-		run(t, behindProxy(withLogin), interop.Trino.Requirements, "trino_with_proxy")
 	})
 }
 
