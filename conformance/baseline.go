@@ -32,6 +32,14 @@ import (
 // more severe. The second accepts any failure matching one of its "failure:" entries. The third
 // allows the server to reject the "tag" step or value, but no others; "complete" in that position
 // means that the server rejected none.
+//
+// To accept any failure of a case, shorten its line to the form "fail createTable/exists".
+// "conform --write-baseline" expands that line again, and keeps your # comments. A new case that
+// fails or is inconclusive counts as a regression.
+//
+// The race-*, concurrent, disconnect, forms and history cases depend on timing, so one that
+// regresses is rerun, and fails the run only after three regressions in a row. A known race can
+// pass by chance, so it stays in the baseline until you delete its line.
 type Baseline map[string]Status
 
 const baselineHeader = `# Results of conform. A run fails if a case has a worse result than here.

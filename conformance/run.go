@@ -12,6 +12,61 @@
 //
 // Each case cites part of the spec. The run fails if the server violates behavior that the spec
 // requires (Must) or implies (Should). Quality cases fail it only with Options.Strict.
+//
+// A run reduces its concurrency after a 429 or 503. With 150 ms of latency each way, each suite
+// takes under 5 minutes against onceberg's catalog server:
+//
+//	go test ./cmd/server/tests/deployments -v -timeout 30m -run TestDistance -distance 150ms
+//
+// # Rules for idempotency keys
+//
+// Run retries on new connections, to detect nodes that don't share their keys. Its cases follow
+// these rules:
+//
+//   - A replay must equal the original response or, for a namespace, table or view, a fresh load.
+//     updateProperties may list removed keys as missing, and large-table accepts a 5xx or any JSON.
+//   - A concurrent duplicate may wait or get a 5xx until the first attempt ends.
+//   - If an applied request gets a 5xx, its retry must neither apply it again nor get a 4xx.
+//   - A key must not stay busy beyond Options.RetryTimeout, or keep getting 500 while new keys work.
+//     After a disconnect, that is only inconclusive, because a server may hold the key for a whole
+//     lease.
+//   - The late-retry case waits at least Options.Pause, which is 45 seconds by default. A shorter
+//     pause speeds up the run, but misses keys that expire too early.
+//
+// # What isn't tested
+//
+//   - Permissions, getToken, signRequest, loading a function, and the validity of vended
+//     credentials.
+//   - Files. The suites write none, so catalog cases with snapshots are inconclusive on a server
+//     that reads manifest lists during a commit. Deleted metadata files are detected only through
+//     registerTable.
+//   - Scan planning on tables with rows. A second execution of a plan is detected only if the
+//     response changes, and keys aren't tested for fetchScanTasks or for plans after a purge.
+//   - Rare races. A race-* case sends only four to six rounds of requests, which appear in the
+//     server's logs with a User-Agent such as "conform (concurrent request 3)".
+//   - A partially applied transaction whose outcome is unknown, because the history case checks
+//     objects independently. That case detects a duplicate execution only if another change
+//     happened in between.
+//
+// # Cases that favor onceberg
+//
+// The suites share their authors with onceberg, and follow seven of its design choices:
+//
+//   - server/expired-token, a Quality case, requires a 5xx when an applied commit is retried with an
+//     expired token. The spec recommends 401, but clients delete the commit's files after a 4xx.
+//   - For the same reason, the authorization cases accept a 5xx for an invalid token sent with an
+//     applied request's key.
+//   - updateTable/invalid-* accepts "state unknown" for an invalid snapshot, because the spec
+//     defines no status and the request may be repeating an applied commit.
+//   - updateTable/omit-v1-add-snapshot-* never sends a second append with neither a parent nor a
+//     requirement, so servers are free to reject one. Such an append would hide another writer's
+//     rows.
+//   - malformed-key accepts other UUID versions for scan plans. The UUIDv7 requirement binds only
+//     clients, and DuckDB's main branch sends UUIDv4 for them.
+//   - The repeat-* cases report a Quality finding if a repeated keyless commit gets a 409, which the
+//     spec allows. onceberg's server recognizes the repeat.
+//   - A 409 for a duplicate of a running commit fails at the Should level, even if the commit is
+//     applied only once.
 package conformance
 
 import (

@@ -32,7 +32,9 @@ func newClusterCommand(exitCode *int) *cobra.Command {
 	command.Long = "conform cluster sends requests to one node, then retries them and reads the results on others.\n" +
 		"It checks that no acknowledged change is lost, nothing is applied twice, and no read is stale.\n\n" +
 		"The --restart command runs in sh and must kill one node and restart it in the background.\n" +
-		"CONFORM_NODE is the node's number, starting at 1, and CONFORM_NODE_URL is its URL.\n\n" + suiteHelp
+		"CONFORM_NODE is the node's number, starting at 1, and CONFORM_NODE_URL is its URL.\n" +
+		"A restart counts only if conform sees the node go down. The history case runs concurrent\n" +
+		"clients while it restarts the nodes in turn.\n\n" + suiteHelp
 	command.Example = "  conform cluster http://localhost:8181 http://localhost:8182 \\\n" +
 		"    --restart 'docker restart -t 0 catalog-$CONFORM_NODE'"
 	command.Args = func(_ *cobra.Command, args []string) error {

@@ -10,7 +10,8 @@
 #       CONFORM_TOKEN: ${{ secrets.CATALOG_TOKEN }}
 #       CONFORM_BASELINE: known-problems.txt
 #
-# Every conform option can be set as an environment variable; see docs/conformance/README.md.
+# Every conform flag can be set as an environment variable: CONFORM_WAIT_READY=1m is --wait-ready 1m.
+# "conform --help" lists the flags, and docs/conformance/README.md#run-it-in-your-ci explains baselines.
 name: Iceberg REST conformance
 description: Tests whether an Iceberg REST server follows the specification
 inputs:
