@@ -44,7 +44,7 @@ func TestReadmeGeneratedServer(t *testing.T) {
 	t.Parallel()
 	blocks := generateServer.blocks(t, 7)
 	spec, commands := blocks[0], blocks[1]
-	generated, function := blocks[2], blocks[3]
+	function, generated := blocks[2], blocks[3]
 	wiring := blocks[4]
 	curl, replay := blocks[5], blocks[6]
 	dir, data := testproc.StableDir(t), t.TempDir()
