@@ -1,4 +1,4 @@
-# Alert rules. docs/server/README.md#alerts explains how to respond to each.
+# Alert rules for the catalog server. The descriptions refer to pages in onceberg's repository.
 groups:
   - name: onceberg
     rules:
@@ -14,6 +14,8 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: Prometheus reaches no node of the catalog.
+          description: >-
+            Check each node's log or, if the nodes are running, the Prometheus targets.
 
       - alert: OncebergStoreFailing
         # A histogram series first appears with the first failure, so increase() misses that one.
@@ -26,6 +28,8 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: Calls of the idempotency store fail. Requests with a key get 503, or run without protection.
+          description: >-
+            Follow docs/troubleshooting.md#service-unavailable.
 
       - alert: OncebergStoreSlow
         expr: >-
@@ -35,30 +39,45 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 1% of the calls of the idempotency store take longer than 0.5 seconds.
+          description: >-
+            Check the database load. If it is idle, requests may be waiting for connections, so
+            raise catalog.max-pool-size, or idempotency.sql.max-pool-size for a separate database.
 
       - alert: OncebergNotReplayable
         expr: sum by (job) (increase(onceberg_idempotency_events_total{outcome="not_replayable"}[15m])) > 0
         labels: {severity: critical}
         annotations:
           summary: A stored response cannot be replayed. The record is corrupt, or the response was too large to store.
+          description: >-
+            Search the log for "cannot be replayed", and follow
+            docs/troubleshooting.md#the-response-cannot-be-replayed.
 
       - alert: OncebergUnknownOutcome
         expr: sum by (job) (increase(onceberg_idempotency_events_total{outcome=~"unknown|lease_lost"}[15m])) > 0
         labels: {severity: warning}
         annotations:
           summary: Requests fail, and it is unknown whether they were applied; or they lose their lease.
+          description: >-
+            Don't delete any files. Follow docs/troubleshooting.md#commit-state-unknown. If the log
+            has no CommitStateUnknownException, search it for result=unknown and "lease lost".
 
       - alert: OncebergKeysReused
         expr: sum by (job) (increase(onceberg_idempotency_events_total{outcome=~"mismatch|invalid_key"}[15m])) > 0
         labels: {severity: warning}
         annotations:
           summary: A client uses one key for different requests, or sends invalid keys.
+          description: >-
+            Search the log for rule=key-reused and rule=invalid-key, follow the key to its
+            principal, and fix that client. See docs/troubleshooting.md#the-key-was-used-before.
 
       - alert: OncebergPurgeFailing
         expr: sum by (job) (increase(onceberg_store_purge_failures_total[15m])) > 0
         labels: {severity: warning}
         annotations:
           summary: Expired records are not deleted, so the table grows.
+          description: >-
+            Fix the database error logged with "failed to purge expired idempotency records". The
+            next cleanup tries again.
 
       - alert: OncebergDeletionsFailing
         expr: max by (job) (onceberg_catalog_failing_deletions) > 0
@@ -66,6 +85,9 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The files of a purged table, or old metadata files, cannot be deleted.
+          description: >-
+            Fix the cause logged with "failed to delete files", and the server tries again. To
+            cancel a purge instead, see docs/server/storage.md#register-a-purged-table.
 
       - alert: OncebergServerErrors
         expr: >-
@@ -75,3 +97,6 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: More than 5% of the requests fail with a server error.
+          description: >-
+            Look up the most frequent level=ERROR message in docs/troubleshooting.md. If storage
+            denies access, grant the permissions in docs/server/storage.md#s3.

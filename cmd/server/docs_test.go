@@ -105,32 +105,38 @@ func TestDocumentedOutcomes(t *testing.T) {
 	}
 }
 
-// TestDocumentedAlerts checks that every alert is documented.
+// TestDocumentedAlerts checks that every alert says what happened and what to do.
 func TestDocumentedAlerts(t *testing.T) {
 	t.Parallel()
 	var rules struct {
 		Groups []struct {
 			Rules []struct {
 				Alert, Expr string
-				Annotations struct{ Summary string }
+				Annotations struct{ Summary, Description string }
 			}
 		}
 	}
 	if err := yaml.Unmarshal([]byte(readRepositoryFile(t, "deploy/prometheus-rules.yaml")), &rules); err != nil {
 		t.Fatal(err)
 	}
-	documentation, count := readRepositoryFile(t, "docs/server/README.md"), 0
+	count := 0
 	for _, group := range rules.Groups {
 		for _, rule := range group.Rules {
 			count++
-			if !strings.Contains(documentation, "| `"+rule.Alert+"` | ") || rule.Expr == "" || rule.Annotations.Summary == "" {
+			if rule.Expr == "" || rule.Annotations.Summary == "" || rule.Annotations.Description == "" {
 				t.Errorf("%s is incomplete or not documented", rule.Alert)
 			}
 		}
 	}
-	if documented := strings.Count(documentation, "| `Onceberg"); count == 0 || documented != count {
-		t.Errorf("%d alerts are defined, but %d are documented", count, documented)
+	if count == 0 {
+		t.Error("no alerts are defined")
 	}
+}
+
+// TestExampleRules checks that the server starts with the example rules file.
+func TestExampleRules(t *testing.T) {
+	t.Parallel()
+	start(t, "--auth.rules-file", "../../deploy/rules.yaml")
 }
 
 // TestDashboard checks that Grafana can import the dashboard and that its panels do not

@@ -140,16 +140,23 @@ func (s *Settings) authKeys() []Key {
 		{"auth.token-lifetime", "PT1H", durationValue{&a.TokenLifetime, time.Second, 366 * day}, "how long tokens from POST /v1/oauth/tokens are valid"},
 		{"auth.oidc.issuer", "", urlValue{&a.OIDC.Issuer}, "OpenID issuer, exactly as it appears in the iss claim"},
 		{"auth.oidc.audience", "", stringValue{&a.OIDC.Audience, "text"}, "accepted token audience; may contain commas"},
-		{"auth.oidc.audiences", "", joinedListValue{stringValue{&a.Audiences, "names"}}, "additional accepted audiences, comma-separated"},
+		{
+			"auth.oidc.audiences", "",
+			joinedListValue{stringValue{&a.Audiences, "names"}},
+			"additional accepted audiences, comma-separated; Amazon Cognito omits the aud claim, according to its documentation, " +
+				"so add the app client ID as that claim with a pre token generation trigger, and list each engine's ID here",
+		},
 		{
 			"auth.oidc.jwks-url", "",
 			urlValue{&a.OIDC.JWKSURL},
-			"issuer's JWKS URL; if empty, discovered from the issuer's configuration",
+			"issuer's JWKS URL; if empty, discovered from the issuer's configuration; " +
+				"new keys are accepted within a second, and removed ones are dropped within about a minute or on SIGHUP",
 		},
 		{
 			"auth.oidc.clock-skew", "PT1M",
 			durationValue{&a.OIDC.ClockSkew, time.Millisecond, time.Hour},
-			"maximum clock skew between the issuer and the server",
+			"maximum clock skew between the issuer and the server; " +
+				"keep the default, because the proxy retries with the first attempt's token, which may expire during an outage",
 		},
 		{
 			"auth.oidc.principal-claim", "sub",
