@@ -20,9 +20,9 @@ import (
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
-// BenchmarkRecordSize measures the bytes per record for the capacity formula in
-// docs/server/README.md. The payloads are those of a drop, of a small response, and of 1 KiB that
-// does not compress.
+// BenchmarkRecordSize measures the bytes per record for docs/server/databases.md#capacity. The
+// payloads are those of a drop, of a small response, and of 1 KiB that does not compress. Run it with
+// go test ./cmd/server -run '^$' -bench RecordSize -benchtime 1x.
 func BenchmarkRecordSize(b *testing.B) {
 	for _, payload := range []int{0, 100, 1024} {
 		for _, kind := range []string{"memory", "sqlite", "postgres", "mysql"} {
