@@ -34,7 +34,12 @@ func (c *Commit) Creates() bool { return c.engine.Creates() }
 // If the table may reference the commit's files, a failure is reported as "commit state unknown",
 // because clients delete those files after a 4xx. When expired snapshots make this unclear and
 // current came from a [Warehouse] or [Reader], Apply reads earlier files from the table's metadata
-// log, and returns 409 if they prove a conflict.
+// log, and returns 409 if they prove a conflict. A fresh idempotency key proves nothing, because a
+// restarted proxy gives a retry a new key.
+//
+// For a multi-table transaction, the logs must prove that the commit was applied to none of the
+// tables. That search needs a Warehouse in transactional mode, and is skipped if the rejected table
+// is missing or your hooks replace the guard's subrequests.
 func (c *Commit) Apply(ctx context.Context, current *Table) (*Table, error) {
 	return new(Transaction).Apply(ctx, c, current)
 }

@@ -22,6 +22,62 @@
 //
 // An error caused by the request is a [*runtime.Error] with the status and type that Iceberg
 // clients expect. Handlers should return it unchanged.
+//
+// # Common rejections
+//
+// These get a 400:
+//
+//   - Moving main to a new snapshot dated more than a minute ahead of the server's clock, or more
+//     than a minute before main last changed. A future timestamp would stop all other writers from
+//     adding snapshots.
+//   - A column default that isn't in the table spec's format, or any default on a struct, list,
+//     map, variant or geospatial column.
+//   - A new column named like a partition field, or a type that a partition transform doesn't
+//     accept. Old specs count, because Java checks every spec against the current schema.
+//   - A reserved property, such as format-version or uuid, that differs from the table's metadata.
+//     These aren't stored as properties, so change the format version with the engine's upgrade
+//     command. A new table takes its format-version from the property and ignores the others.
+//   - source-ids in a partition or sort field. Java requires source-id.
+//   - Input beyond the limits of Java's JSON parser: a property key or ref name over 50,000 bytes,
+//     or more than 995 levels of nesting.
+//
+// # Differences from Java
+//
+// This package accepts [some harmless requests] that Java rejects. Unlike Java, it rejects the
+// following:
+//
+//   - Expiry of a referenced snapshot: remove-snapshots for a snapshot that a branch or tag
+//     references (Java removes the ref, even main).
+//   - An outdated append: moving a branch to a new snapshot that neither follows the branch's head
+//     nor has a new sequence number.
+//   - A new UUID: changing a table's UUID, which clients use to detect a dropped and recreated
+//     table.
+//   - A dropped column's ID: a new column with that ID, unless the commit asserts the last field
+//     ID.
+//   - Another writer's ID: adding a schema, spec, sort order or view version under an ID that a
+//     different one has, and then selecting that ID or adding a snapshot that may use it.
+//   - A new master key: a commit that adds, changes or removes an existing table's
+//     encryption.key-id, except to remove it from a table that has no encryption keys or encrypted
+//     snapshots and, in format version 3, isn't empty; registering with overwrite replaces the
+//     table, and so its key.
+//   - A reserved property: a commit that sets one to a value that the table doesn't have.
+//   - Format version 4: requests and files in this version.
+//   - Against the spec: main as a tag, encryption keys before version 3, a view version without
+//     representations, an empty name or location, a removed default partition spec, out-of-range
+//     IDs or counters.
+//   - Unreadable for iceberg-go: in requests, but not in registered files: uppercase types or sort
+//     directions, negative IDs, scale greater than precision, a field such as ID alongside id, a
+//     spec with duplicate fields or field IDs.
+//   - Wrong JSON types: a number in place of a string or list (Java converts or ignores it).
+//   - Unusable files: files with an empty location, a timestamp before 1970, a last-column-id below
+//     a dropped or top-level column's ID, or a nonexistent default spec, sort order or current
+//     snapshot.
+//
+// REPLACE TABLE and commits with a requirement on the branch never count as outdated appends. To
+// restore a dropped column on purpose, send assert-last-assigned-field-id with add-schema, as Java
+// does.
+//
+// [some harmless requests]: https://github.com/onceberg/onceberg/blob/main/cmd/server/tests/differential/deliberate_test.go
 package metadata
 
 import (

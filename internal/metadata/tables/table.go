@@ -6,8 +6,8 @@
 // changes. Tests verify that Iceberg's Java library and iceberg-go can read every result.
 //
 // The rules and error messages match Apache's implementation, because compatibility tests compare
-// them. Where iceberg-go's builder differs, this package follows Apache. docs/server/metadata.md
-// lists the deliberate deviations.
+// them. Where iceberg-go's builder differs, this package follows Apache. The public package
+// metadata lists the deliberate deviations.
 package tables
 
 import (

@@ -30,9 +30,9 @@ var harmless = map[string]string{
 }
 
 // deliberate lists the intended differences from Java. The rejections appear under the same names
-// in docs/server/metadata.md, and the rest in harmless. Each pattern matches a description of the
-// input's corruption, a colon, and the error. Producing metadata that Java cannot read is never
-// deliberate.
+// in package metadata's documentation, and the rest in harmless. Each pattern matches a description
+// of the input's corruption, a colon, and the error. Producing metadata that Java cannot read is
+// never deliberate.
 var deliberate = []struct {
 	name, kind string
 	pattern    *regexp.Regexp
@@ -84,14 +84,14 @@ func deliberateDifference(kind, message string) string {
 }
 
 func TestDifferencesAreDocumented(t *testing.T) {
-	page, err := os.ReadFile("../../../../docs/server/metadata.md")
+	page, err := os.ReadFile("../../../../metadata/metadata.go")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, difference := range deliberate {
 		isRefusal := difference.kind == onlyWeReject || difference.kind == notRegistered
-		if isRefusal && !bytes.Contains(page, []byte("| "+difference.name+" |")) {
-			t.Errorf("the page lacks %q", difference.name)
+		if isRefusal && !bytes.Contains(page, []byte("//   - "+difference.name+": ")) {
+			t.Errorf("the documentation lacks %q", difference.name)
 		}
 		if !isRefusal && harmless[difference.name] == "" {
 			t.Errorf("harmless lacks %q", difference.name)

@@ -13,21 +13,8 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
 
-// Credentials grant access to every object in a directory until they expire, and clients choose the
-// directories. These isolation rules keep a principal away from other tables' files:
-//
-//   - Tables and views may share a directory only within a namespace, and only if the principal may
-//     write all of them, including staged and dropped ones. Sharing across namespaces would cost
-//     both teams their credentials.
-//   - Credentials allow only what the principal may do with every table and view that shares the
-//     directory.
-//   - No directory may contain the warehouse or a namespace's directory, because its credentials
-//     would cover future tables.
-//   - A directory inside a namespace's directory requires permission to create a table in that
-//     namespace.
-//   - A directory that has files but no owner requires permissions on the root namespace.
-//   - A directory that a table has given up stays reserved for its namespace until the last
-//     credentials for it have expired.
+// This file implements the isolation rules, which keep a principal away from other tables' files.
+// The package documentation lists them under "Claiming a directory".
 
 // isolates reports whether the isolation rules apply to a location.
 func (k *Keeper) isolates(location string) bool {

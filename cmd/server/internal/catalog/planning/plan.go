@@ -14,7 +14,8 @@
 // Plan IDs and plan tasks encode the scan itself, so any server can continue a plan without the
 // cache.
 //
-// Unsupported parts of a filter, such as functions, select all files. The client gets the filter
+// Unsupported parts of a filter, such as functions, select all files. So does a transform, such as
+// bucket, unless the table has a partition field with that transform. The client gets the filter
 // back as each file's residual filter, and applies it to the rows.
 //
 // # Ambiguous bounds and literals
@@ -39,14 +40,41 @@
 // DuckDB fetches only the plan tasks in the first response, so it gets all of them there, and the
 // whole plan must fit in memory.
 //
+// Some scans fail in the client:
+//
+//   - Java can't read an old snapshot with an identity partition on a since-dropped column.
+//   - Filters containing infinity fail in PyIceberg, and in Java for float columns.
+//   - PyIceberg fails if it needs an omitted partition value, as described above. Use client-side
+//     planning for such tables.
+//
+// # Rejected scans
+//
+// The planner rejects a scan whose plan would make the client fail or return wrong rows. The main
+// cases are:
+//
+//   - Spark's UPDATE, DELETE and MERGE in format version 3, which select
+//     _last_updated_sequence_number. Plans can't supply that column.
+//   - A corrupt manifest, or a missing or invalid partition value that is needed to match deletes.
+//   - A NaN partition value, which JSON can't represent, unless the client is PyIceberg.
+//   - Java filtering an old snapshot of a partitioned table on a column that was later renamed,
+//     dropped or made required, or on a partition column promoted to double.
+//   - Java selecting all columns with a filter that could skip a planned file, such as comparing an
+//     int identity partition with 1.5. A rewrite would lose that file's rows.
+//   - Java applying a transform to an identity-partitioned column.
+//
 // # Limits
 //
 // A scan with more than 10,000 files is split into plan tasks. Each covers about 5,000 files, or a
 // single manifest if that has more.
 //
-// In addition to the limits in docs/server/metadata.md, the planner rejects a scan that exceeds any
-// of these:
+// The planner rejects a scan that exceeds limits.manifests or any of these:
 //
+//   - 4 MiB and 1,000,000 values in the filter. Values count again for each partition field on
+//     their column.
+//   - 10,000,000 data files in the manifests that might match.
+//   - One delete file in those manifests for every 192 bytes of limits.work.
+//   - Half of limits.work, but at least 4 MiB, of memory for the index and the files of one plan
+//     task.
 //   - 1 GiB of residual filters in total. They are repeated for each file.
 //   - 1,000,000 data files in one manifest.
 //   - 2 GiB per manifest and 64 MiB per block, after decompression.
