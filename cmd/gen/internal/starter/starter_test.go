@@ -109,6 +109,16 @@ func TestPlan(t *testing.T) {
 			files: files{"go.mod": goMod, "app.go": "package main\nimport \"github.com/gin-gonic/gin\""},
 			want:  files{next: documented("Gin")},
 		},
+		"existing server on Gin with another API authenticates before the guard": {
+			files: files{"go.mod": goMod, "app.go": "package main\nimport \"github.com/gin-gonic/gin\"", "api.yaml": otherSpec},
+			spec:  "api.yaml",
+			want:  files{next: "existing-server.md#routers.\n\thandler := transaction(router)"},
+		},
+		"existing server on Fiber with another API gets no wiring": {
+			files: files{"go.mod": goMod, "app.go": "package main\nimport \"github.com/gofiber/fiber/v3\"", "api.yaml": otherSpec},
+			spec:  "api.yaml",
+			want:  files{next: "existing-server.md#routers.\n\nAll nodes"},
+		},
 		"existing server that imports the generated package": {
 			files: files{"go.mod": goMod, "app.go": "package main\nimport \"acme/lake/catalog\""},
 			want:  files{"onceberg.yaml": "out: catalog", next: "was not changed"},
