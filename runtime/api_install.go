@@ -22,10 +22,20 @@ import (
 // been applied, because clients would delete its files. It also lets the guard wait until all your
 // middleware has returned before checking and storing a response.
 //
-// operations defaults to IcebergOperations. If your spec defines more, pass the generated package's
-// Operations variable. Other routes ignore keys, and the guard logs one warning if a mutation on
-// such a route carries a key. Protect panics if operations is invalid; see Guard.CheckOperations.
-// With a nil guard, it returns server unchanged.
+// operations defaults to IcebergOperations. For another API, or if your spec defines more, pass the
+// generated package's Operations variable. Other routes ignore keys, so their retries run again, and
+// the guard logs one warning if a mutation on such a route carries a key. Protect panics if
+// operations is invalid; see Guard.CheckOperations. With a nil guard, it returns server unchanged.
+//
+// # Several APIs on one server
+//
+// The guard recognizes operations by method and path suffix, under any base path. If another API's
+// paths end the same way, wrap only the guarded API and its authentication in Protect, and mount the
+// result in your outer router.
+//
+// If you serve several versions of an API, give Protect one version's operations, and keep each
+// version's Middleware on its own group, because a keyed request gets 500 if two generated packages
+// guard it. IcebergOperations can wrap generated Iceberg handlers if they all come from one package.
 //
 // # Routes without Middleware
 //
@@ -39,14 +49,32 @@ import (
 // answers its retries with 500 for five minutes. Where the rules above allow it, Protect then guards
 // that operation directly until the node restarts.
 //
+// # Authentication behind the guard
+//
 // Anyone can reach a guard that runs ahead of authentication, so it reads at most 16 KiB of a
-// request until the server has accepted that client's credentials. For a larger request, your
-// handler may first run with a body whose Read fails, so it must read the body before changing
-// anything.
+// request until the server has accepted that client's credentials, which it tests with
+// listNamespaces. If you reject that call, your handler may first run with a body whose Read fails,
+// so it must read the body before changing anything.
 //
 // The subrequest that the guard sends before a drop can also consume the client's quota or one-time
 // token. In that case the guard logs a warning and skips this subrequest for five minutes. If a
 // drop or rename fails during that time, its retry may get "commit state unknown".
+//
+// Signed requests get "commit state unknown" instead of a replay, because a SigV4 or DPoP signature
+// isn't valid for a subrequest. In transactional mode, token lookups must use the request's
+// transaction or a separate pool, or they can block on its connection.
+//
+// Reject unauthenticated requests with 401 or 403. The guard can mistake a 400, 404 or redirect for
+// the handler's response and store it, so that a retry with a valid token needs a new key. That can
+// happen if the token was accepted in the last five minutes, reads are public, or authentication
+// reads the body in transactional mode. A custom operation's redirect to a login page is safe only
+// if all of these hold:
+//
+//   - It always leads to the same path. If the login page needs the request's path, put it in the
+//     query.
+//   - Unauthenticated reads on every route are redirected there too, not rejected or allowed.
+//   - In transactional mode, authentication doesn't use the request's transaction, and you use
+//     onceberg's SQL store.
 func Protect(server http.Handler, g *Guard, operations ...*Operation) http.Handler {
 	if g == nil {
 		return server
@@ -101,6 +129,24 @@ func Protect(server http.Handler, g *Guard, operations ...*Operation) http.Handl
 // second time.
 //
 // Like http.ServeMux.Handle, Middleware panics if misconfigured; see Guard.CheckOperations.
+//
+// # Middleware in the wrong order
+//
+// Put transaction middleware after the guard. If it runs before the guard:
+//
+//   - A request that it rolls back can be replayed as a success. That applies to any request in
+//     transactional mode, and to a staged createTable after a disconnect or timeout.
+//   - With a single database connection, Java 1.11 can report "state unknown" for a slow commit.
+//   - If the handler succeeds after the middleware's own deadline, and the middleware rolls back and
+//     retries, the guard doesn't rerun the request. It gets 409 (503 for a commit), and its retry
+//     can get "state unknown"; planTableScan gets a replay.
+//
+// Put caches after the guard too. If middleware before it answers a keyed request with a 2xx, the
+// route looks unguarded, and retries get 500.
+//
+// Add Echo's RequestLogger before Protect. If it runs after the guard, and your error handler turns
+// a custom operation's error into a redirect, the client gets 500. Writing the redirect in the
+// handler also avoids that.
 func Middleware(g *Guard, operations []*Operation) func(next http.Handler) http.Handler {
 	return g.newMiddleware(operations, entry.InMiddleware).wrap
 }
