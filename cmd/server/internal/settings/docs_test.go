@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/onceberg/onceberg/cmd/server/internal/settings"
@@ -39,6 +40,33 @@ func TestDocumentedSettings(t *testing.T) {
 	for _, name := range names {
 		if !known[name] {
 			t.Errorf("there is no setting %s", name)
+		}
+	}
+}
+
+// TestExampleObjectStores checks that the example file loads, and that the server recognizes every
+// property in its comments.
+func TestExampleObjectStores(t *testing.T) {
+	t.Parallel()
+	const file = "../../../../deploy/object-stores.yaml"
+	s, err := settings.Load(settings.Sources{File: file})
+	if err != nil {
+		t.Fatal(err)
+	}
+	text, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	properties := regexp.MustCompile(`(?m)^ +# ([a-z]\S+): (\S+)$`).FindAllStringSubmatch(string(text), -1)
+	if len(properties) < 15 {
+		t.Errorf("only %d properties were found: %q", len(properties), properties)
+	}
+	for _, property := range properties {
+		s.Catalog.IO[property[1]] = strings.Trim(property[2], `"`)
+	}
+	for _, warning := range s.Warnings() {
+		if strings.HasPrefix(warning, "catalog.io") {
+			t.Error(warning)
 		}
 	}
 }

@@ -61,8 +61,7 @@
 //
 // The results in docs/testing.md are from CHAOS=5m on two busy cores of an AMD EPYC. They cover both
 // modes, TestFailover and TestPressure, with 20,170 lost responses, 428 killed and 66 frozen nodes,
-// and 109 database restarts or failovers. 39,942 of the changes were acknowledged, and most others
-// were rejected as conflicts.
+// and 109 database restarts or failovers.
 package chaos
 
 import (
