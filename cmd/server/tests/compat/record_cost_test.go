@@ -24,10 +24,10 @@ import (
 // also has to receive the larger record. The times in the first two rows are mostly noise.
 //
 //	metadata  time per commit  server CPU per commit  added to the record
-//	2 kB      1.3×             1.5× (2.0 ms more)     1 kB
-//	27 kB     1.2×             1.3× (1.1 ms more)     5.4 kB
-//	200 kB    1.5×             1.6× (3.4 ms more)     35 kB
-//	1 MB      1.8×             1.7× (8.2 ms more)     176 kB
+//	2 kB      1.0×             1.1× (0.1 ms more)     1 kB
+//	27 kB     1.1×             1.2× (0.3 ms more)     5.5 kB
+//	200 kB    1.5×             1.5× (1.6 ms more)     35 kB
+//	1 MB      1.9×             1.7× (4.6 ms more)     175 kB
 func BenchmarkStoredMetadata(b *testing.B) {
 	for _, kind := range []string{"sqlite", "postgres"} {
 		for _, snapshots := range []int{1, 60, 465, 2330} { // about 2 kB, 30 kB, 200 kB and 1 MB
