@@ -14,6 +14,7 @@ import (
 	"syscall"
 
 	"github.com/labstack/echo/v4"
+
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/sqlguard"
 	"github.com/onceberg/onceberg/store/sqlstore"

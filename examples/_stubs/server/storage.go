@@ -8,9 +8,10 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/uptrace/bun"
+
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/store/sqlstore"
-	"github.com/uptrace/bun"
 )
 
 // namespace is a row in SQLite. On MySQL, add type:varbinary(2048) to the bun tags of Name and
