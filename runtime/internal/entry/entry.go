@@ -115,7 +115,7 @@ type SecondPass struct {
 	Inner func(next http.Handler) http.Handler
 	Log   *slog.Logger
 	// IgnoresReads is true if the outer layer does nothing for GET and HEAD requests, which then
-	// need no second pass.
+	// need no second pass; but see ExpectRestore.
 	IgnoresReads bool
 }
 
@@ -160,7 +160,7 @@ func (p *passed) Value(key any) any {
 
 // IsNeeded reports whether r has yet to pass through the outer layer and s.ServeHTTP.
 func (s *SecondPass) IsNeeded(r *http.Request) bool {
-	if s.IgnoresReads && IsRead(r.Method) {
+	if s.IgnoresReads && IsRead(r.Method) && !callsRestore.Load() {
 		return false
 	}
 	return r.Context().Value(s) == nil
