@@ -1,6 +1,7 @@
 package outcome_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -72,6 +73,22 @@ func TestOrdinaryDataIsNotSecret(t *testing.T) {
 	} {
 		if secrets := policy.SecretsIn([]byte(body)); outcome.HasSecret([]byte(body), secrets) {
 			t.Errorf("%s: HasSecret(%s, %v) = true, want false", name, body, secrets)
+		}
+	}
+}
+
+func TestSecretsInFieldMatchesWholeBody(t *testing.T) {
+	policy := outcome.Policy{IsIceberg: true}
+	for value, want := range map[string][]outcome.Secret{
+		`{"properties":{"owner":"a?b"}}`:             nil,
+		`{"properties":{"token":"x"}}`:               {{Pointer: "/metadata/properties/token"}},
+		`{"a":["` + signedURL + `"]}`:                {{Pointer: "/metadata/a/0"}},
+		`{"a":"` + signedURL:                         {{Pointer: ""}},
+		`{},"metadata":{"properties":{"token":"x"}}`: {{Pointer: "/metadata/properties/token"}},
+	} {
+		inBody := policy.SecretsIn([]byte(`{"metadata":` + value + `}`))
+		if got := policy.SecretsInField("metadata", []byte(value)); !slices.Equal(got, want) || !slices.Equal(inBody, want) {
+			t.Errorf("%s has the secrets %v as a field and %v in a body, want %v", value, got, inBody, want)
 		}
 	}
 }

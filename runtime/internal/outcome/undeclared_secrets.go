@@ -10,6 +10,7 @@ import (
 
 	"github.com/onceberg/onceberg/internal/wire/jsonread"
 	"github.com/onceberg/onceberg/internal/wire/secretname"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 )
 
 // This file finds secrets that no spec declares. Users put credentials in properties, and a server
@@ -21,8 +22,16 @@ import (
 // is not empty, body is the value of that field of a response.
 func undeclaredSecrets(field string, body []byte, isIceberg, isError bool) []Secret {
 	s := secretScan{json: jsonread.NewStandard(body), isIceberg: isIceberg, isError: isError, path: make([][]byte, 0, 8)}
-	if s.root(field); s.json.Done() {
+	if field == "" {
+		s.value()
+	} else {
+		s.child([]byte(field), false)
+	}
+	if s.json.Done() {
 		return s.found
+	}
+	if field != "" { // invalid JSON may extend beyond its field
+		return undeclaredSecrets("", httpmsg.Object{field: body}.Text(), isIceberg, isError)
 	}
 
 	// Plain text and XML have no field to remove, so the whole body is secret.
@@ -35,7 +44,7 @@ func undeclaredSecrets(field string, body []byte, isIceberg, isError bool) []Sec
 	s.json = jsonread.NewLenient(body)
 	s.found = nil
 	for s.json.Peek() != 0 { // the body may be newline-delimited JSON
-		s.root(field)
+		s.value()
 	}
 	return s.found
 }
@@ -50,15 +59,6 @@ type secretScan struct {
 	isError   bool
 	path      [][]byte // the names and indexes that lead to the current value
 	found     []Secret
-}
-
-// root reads a whole response or, if field is not empty, the value of that field.
-func (s *secretScan) root(field string) {
-	if field == "" {
-		s.value()
-	} else {
-		s.child([]byte(field), false)
-	}
 }
 
 // value reads the next value.
