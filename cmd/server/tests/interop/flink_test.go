@@ -136,7 +136,7 @@ func (r flinkResult) outcome() conformance.Outcome {
 	return succeeds
 }
 
-// testFlinkSnippet runs the manual's statements, replacing only the address.
+// testFlinkSnippet runs the manual's statements through the proxy, replacing only the address.
 func testFlinkSnippet(t *testing.T, flink *session) {
 	_, snippet, _ := strings.Cut(clientsSection(t, "Flink"), "```sql\n")
 	snippet, _, _ = strings.Cut(snippet, "```")
@@ -144,14 +144,15 @@ func testFlinkSnippet(t *testing.T, flink *session) {
 	if !strings.Contains(snippet, setting) {
 		t.Errorf("the snippet lacks %s, with which the faults are tested", setting)
 	}
-	const address = "http://127.0.0.1:8181"
+	const address = "http://127.0.0.1:8182"
 	if !strings.Contains(snippet, address) {
 		t.Fatalf("the snippet lacks the address %s", address)
 	}
 
 	server := startOnSQLite(t, interop.Run{Dir: t.TempDir()})
+	proxy := interop.StartProxy(t, server.URL)
 	var result flinkResult
-	if err := flink.exchange(map[string]string{"sql": strings.ReplaceAll(snippet, address, server.URL)}, &result); err != nil {
+	if err := flink.exchange(map[string]string{"sql": strings.ReplaceAll(snippet, address, proxy)}, &result); err != nil {
 		t.Fatal(err)
 	}
 	slices.Sort(result.IDs)
