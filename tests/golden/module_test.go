@@ -120,12 +120,13 @@ func (m *module) vet(t testing.TB) {
 // leaves the dependencies alone, so they still come from the build cache.
 var quickBuild = []string{"-ldflags=-s", "-gcflags=" + moduleName + "/...=-dwarf=false -N -l"}
 
-// goCommand returns a go command that runs offline in the module. It doesn't set GOFLAGS, which
-// would override "go env -w" and so compile every dependency again.
+// goCommand returns a go command that runs in the module. It may download the library's own
+// dependencies, because cmd/server raises some of their versions in the checkout's workspace. It
+// doesn't set GOFLAGS, which would override "go env -w" and so compile every dependency again.
 func (m *module) goCommand(args ...string) *exec.Cmd {
 	cmd := exec.Command("go", slices.Concat(args[:1], quickBuild, args[1:])...)
 	cmd.Dir = m.dir
-	cmd.Env = append(cmd.Environ(), "GOPROXY=off", "GOWORK="+m.path("go.work"))
+	cmd.Env = append(cmd.Environ(), "GOWORK="+m.path("go.work"))
 	return cmd
 }
 
