@@ -62,7 +62,7 @@ func TestRecordsWithSecrets(t *testing.T) {
 			{nodes[0], "old", "200 200 200 runs=3"},
 			{nodes[1], "old", "200 200 200 runs=0"},
 			{nodes[1], "new", "200 200 200 runs=3"},
-			{nodes[0], "new", "500 500 500 runs=0"},
+			{nodes[0], "new", "200 200 200 runs=0"},
 		} {
 			if got := run(t, dir, step.node, dsn, step.keys); got != step.want {
 				t.Errorf("%s: %s with the %s keys printed %q, want %q", kind, step.node, step.keys, got, step.want)
@@ -82,7 +82,7 @@ func TestTeamServer(t *testing.T) {
 		for _, r := range []release{baseline, current} {
 			run(t, dir, "go", "mod", "edit", "-replace", module+"="+r.source)
 			run(t, dir, r.binary(t, "gen"), "--spec", filepath.Join(baseline.source, "spec/rest-catalog-open-api.yaml"),
-				"--out=catalog", "--package=catalog", "--models=2", "--router", router)
+				"--out=catalog", "--package=catalog", "--router", router)
 			if out := run(t, dir, "go", "test", "-vet=off", "-tags", router, "-v", "."); !strings.Contains(out, "--- PASS: TestRetry") {
 				t.Errorf("TestRetry did not pass on %s with router %s:\n%s", r.commit, router, out)
 			}

@@ -87,8 +87,7 @@ const staleCodeCompiles = "stale code still compiles; rename the constant runtim
 // which a program for the old version could break with the new one.
 func compare(old, new version, p project, dir string) (breaks []string, err error) {
 	generate := func(v version, out string) error {
-		// The previous release's manual tells every project to set models.
-		_, err := output(p.dir, v.gen, slices.Concat(p.flags, []string{"--models", "2", "--out", out, "--package", "api"})...)
+		_, err := output(p.dir, v.gen, slices.Concat(p.flags, []string{"--out", out, "--package", "api"})...)
 		return err
 	}
 	oldCode := filepath.Join(dir, "old")

@@ -12,7 +12,7 @@ import (
 )
 
 // Previous is the commit of that release.
-const Previous = "461410e7"
+const Previous = "ee8299b3"
 
 // marker matches the comment with which a changelog entry accepts a break.
 var marker = regexp.MustCompile(`<!-- compat accepts: (\S.*?) -->`)
