@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -43,6 +44,7 @@ func CompareWithCode(old, new *generator.Analysis) (Diff, error) {
 	}
 	d := Compare(old, new)
 	d.Go = compareSymbols(before, after)
+	d.newFields = newFieldLines(d.Go, before, after)
 	d.Requests = requestdiff.Compare(old, new)
 	return d, nil
 }
@@ -165,6 +167,26 @@ func compareSymbols(before, after map[string]symbol) []GoChange {
 	return changes
 }
 
+// specName extracts the name of the property or parameter from a result of describeTag.
+var specName = regexp.MustCompile(`(?:json|path|query|header|cookie) "([^",]+)`)
+
+// newFieldLines returns a line for each existing type that gains properties or parameters.
+func newFieldLines(changes []GoChange, before, after map[string]symbol) (lines []string) {
+	gained := map[string][]string{}
+	for _, c := range changes {
+		owner, _, _ := strings.Cut(c.Symbol, ".")
+		name := specName.FindStringSubmatch(after[c.Symbol].value)
+		if c.Kind == "field" && c.Old == "" && before[owner].declared == "struct" && name != nil && name[1] != "-" {
+			gained[owner] = append(gained[owner], name[1])
+		}
+	}
+	for owner, names := range gained {
+		lines = append(lines, owner+" gains "+strings.Join(names, ", "))
+	}
+	slices.Sort(lines)
+	return lines
+}
+
 // requiresImplementation reports whether existing code must be extended for an added symbol. A new
 // interface method breaks the build, and a visitor with no function for a new variant compiles but
 // rejects that variant.
@@ -211,7 +233,9 @@ func (d Diff) writeCode(w io.Writer, brief bool) {
 	breaking := d.breakingGoChanges()
 	listed := d.Go[:breaking]
 	otherTitle, others := "Other Go changes", goLines(d.Go[breaking:])
+	var newFields []string
 	if brief {
+		newFields = d.newFields
 		listed = d.collapseRemovedTypes(listed)
 		otherTitle, others = "Operations", d.operationLines(d.Go[breaking:])
 	}
@@ -224,6 +248,7 @@ func (d Diff) writeCode(w io.Writer, brief bool) {
 		{"Requests that may now be rejected or reach another function", requests},
 		{"Go changes that may break your code", goLines(listed)},
 		{otherTitle, others},
+		{"New fields", newFields},
 	} {
 		if len(section.lines) > 0 {
 			fmt.Fprintf(w, "%s:\n%s\n\n", section.title, strings.Join(section.lines, "\n"))

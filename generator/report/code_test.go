@@ -84,6 +84,10 @@ func TestWriteBrief(t *testing.T) {
 			old: "days:", new: "weeks:",
 			want: "removed  field Loan.Days ", omitted: "Weeks",
 		},
+		"new properties": {
+			old: "days:", new: "late-fee: {type: integer}\n        notes: {type: array, items: {type: string}}\n        days:",
+			want: "New fields:\nLoan gains late-fee, notes\n\n", omitted: "LateFee",
+		},
 		"a removed operation": {
 			old: "lend", new: "borrow",
 			want: "removed  operations.lend: POST /loans\n         may break clients", omitted: `{"route"`,

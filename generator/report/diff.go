@@ -11,6 +11,7 @@ import (
 	"github.com/onceberg/onceberg/generator"
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/internal/requestdiff"
+	"github.com/onceberg/onceberg/generator/internal/spelling"
 	"github.com/onceberg/onceberg/generator/plan"
 )
 
@@ -34,6 +35,7 @@ type Diff struct {
 	newOperations []plan.Operation
 
 	operations []Change // the added and removed operations, with their routes as Old and New
+	newFields  []string // a line for each type that gains fields
 }
 
 // Change is a difference between two specs. Old is empty if the value was added, and New if it was
@@ -52,8 +54,8 @@ type Change struct {
 }
 
 // Compare lists the differences between the interfaces that two specs define. It ignores
-// descriptions, examples, extensions, and the order of fields, parameters and values. It also lists
-// schemas whose Go type changes to or from raw JSON.
+// descriptions, examples, extensions, the spelling of null, and the order of fields, parameters and
+// values. It also lists schemas whose Go type changes to or from raw JSON.
 func Compare(old, new *generator.Analysis) Diff {
 	d := Diff{
 		Old:     Describe(old),
@@ -172,6 +174,9 @@ func (d *Diff) addChanges(place, keyword string, old, new *document.Node) {
 	switch {
 	case oldText == newText:
 	case haveSameKind && old.Kind <= document.Array: // two objects or two arrays
+		if a, b := spelling.WithNullable(old), spelling.WithNullable(new); a != nil && b != nil {
+			old, new = a, b
+		}
 		old, new = constAsEnum(old, new), constAsEnum(new, old)
 		before := children(place, keyword, old)
 		after := children(place, keyword, new)
@@ -242,6 +247,9 @@ var maps = []string{"operations", "components", "responses", "headers", "content
 // is an inline schema.
 func children(place, keyword string, n *document.Node) []child {
 	var list []child
+	if keyword == "properties" { // as opposed to a property with that name
+		place = strings.TrimSuffix(place, ".properties")
+	}
 	for name, value := range n.Members() {
 		field := name
 		if slices.Contains(maps, keyword) {
@@ -249,7 +257,7 @@ func children(place, keyword string, n *document.Node) []child {
 		} else if place == "" && name != "operations" {
 			field = "components"
 		}
-		list = append(list, child{name, strings.TrimPrefix(strings.TrimSuffix(place, ".properties")+"."+name, "."), field, value})
+		list = append(list, child{name, strings.TrimPrefix(place+"."+name, "."), field, value})
 	}
 	inline := 0
 	keyword += "[]"
@@ -283,8 +291,8 @@ func valuesByKey(list []child) map[string]*document.Node {
 func (d Diff) WriteText(w io.Writer) error { return d.write(w, false) }
 
 // WriteBrief is like [Diff.WriteText], but only counts the compatible Go changes and the spec
-// changes, except for those that add or remove an operation. It lists a removed type without its
-// members and constants.
+// changes, except for those that add or remove an operation or add a field to an existing type. It
+// lists a removed type without its members and constants.
 func (d Diff) WriteBrief(w io.Writer) error { return d.write(w, true) }
 
 func (d Diff) write(w io.Writer, brief bool) error {

@@ -193,6 +193,10 @@ func TestCompare(t *testing.T) {
 			"id: {type: integer}", "id: {type: [integer, 'null']}",
 			[]report.Change{{Place: "schemas.Order.id.type", Old: `"integer"`, New: `["integer","null"]`, Breaks: clients, Operations: orders}},
 		},
+		"a type and the spelling of null": {
+			"type: string, nullable: true", "type: [integer, 'null']",
+			[]report.Change{{Place: "schemas.Order.token.type", Old: `"string"`, New: `"integer"`, Breaks: both, Operations: orders}},
+		},
 		"an unused schema": {
 			"Order:", "Orders: {type: string}\n    Order:",
 			[]report.Change{{Place: "schemas.Orders", New: `{"type":"string"}`, Breaks: none, Operations: none}},
@@ -318,6 +322,52 @@ paths:
 	}
 }
 
+func TestCompareIgnoresSpellingOfNull(t *testing.T) {
+	t.Parallel()
+	withToken := func(schema string) *generator.Analysis {
+		return analyze(t, strings.Replace(shop, "type: string, nullable: true", schema, 1), generator.Config{Spec: "shop.yaml"})
+	}
+	groups := [][]string{
+		{
+			"type: string, nullable: true",
+			"type: [string, 'null']",
+			"type: ['null', string], nullable: true",
+			"anyOf: [{type: string}, {type: 'null'}]",
+			"oneOf: [{enum: [null]}, {type: string}]",
+			"anyOf: [{type: [string, 'null']}, {nullable: true}]",
+		},
+		{
+			"type: string, enum: [a, b], nullable: true",
+			"type: [string, 'null'], enum: [a, b, null]",
+			"anyOf: [{type: string, enum: [a, b]}, {const: null}]",
+		},
+		{"type: string, enum: [a, b, 'null'], nullable: true"},
+		{"oneOf: [{type: string}, {type: integer}], nullable: true", "oneOf: [{type: 'null'}, {type: string}, {type: integer}]"},
+		{"type: array, items: {type: string}, nullable: true", "type: [array, 'null'], items: {type: string}"},
+		{"anyOf: [{type: array, items: {type: integer}}, {type: 'null'}]"},
+		{"type: string"},
+	}
+	type spelling struct {
+		group  int
+		schema string
+		spec   *generator.Analysis
+	}
+	var all []spelling
+	for i, group := range groups {
+		for _, schema := range group {
+			all = append(all, spelling{i, schema, withToken(schema)})
+		}
+	}
+	for _, old := range all {
+		for _, new := range all {
+			changes := report.Compare(old.spec, new.spec).Changes
+			if wantNone := old.group == new.group; wantNone != (len(changes) == 0) {
+				t.Errorf("Compare({%s}, {%s}) = %+v, want no changes: %t", old.schema, new.schema, changes, wantNone)
+			}
+		}
+	}
+}
+
 // Wrapping a $ref in an allOf is not a change, so only its sibling keywords count.
 func TestCompareWrappedReference(t *testing.T) {
 	t.Parallel()
@@ -337,6 +387,10 @@ func TestCompareWrappedReference(t *testing.T) {
 		{ref, "{description: text, allOf: [" + ref + "]}", []report.Change{}},
 		{ref, nullable, []report.Change{{Place: place, New: "true", Breaks: []string{report.Servers}, Operations: logIn}}},
 		{nullable, ref, []report.Change{{Place: place, Old: "true", Breaks: []string{report.Clients}, Operations: logIn}}},
+		{nullable, "{oneOf: [" + ref + ", {type: 'null'}]}", []report.Change{}},
+		{"{properties: {properties: {type: string}}}", "{properties: {properties: {type: string, deprecated: true}}}", []report.Change{
+			{Place: "schemas.Login.coupon.properties.deprecated", New: "true", Breaks: []string{}, Operations: logIn},
+		}},
 	} {
 		got := report.Compare(withField(c.old), withField(c.new)).Changes
 		if diff := cmp.Diff(c.want, got); diff != "" {

@@ -25,6 +25,40 @@ func typesWithoutNull(n *document.Node) []string {
 
 func onlyAddsNull(n *document.Node) bool { return isModifier(n) && DeclaresNull(n) && !n.Has("type") }
 
+// WithNullable returns a copy of a schema in which "nullable: true" replaces every other way of
+// allowing null, or nil if the schema's own keywords don't allow null.
+func WithNullable(n *document.Node) *document.Node {
+	if !DeclaresNull(n) && !slices.ContainsFunc(allVariants(n), standsForNull) {
+		return nil
+	}
+	n = n.Clone()
+	for _, keyword := range []string{"oneOf", "anyOf"} {
+		if only := removeNull(n.Get(keyword), standsForNull); only != nil {
+			absorb(n, only, keyword)
+		}
+	}
+	if only := removeNull(n.Get("type"), func(name *document.Node) bool { return name.Str() == "null" }); only != nil {
+		n.Set("type", only)
+	}
+	removeNull(n.Get("enum"), func(value *document.Node) bool { return value.Kind == document.Null })
+	n.Set("nullable", document.NewBool(true))
+	return n
+}
+
+// removeNull deletes the matching elements of a list that has several. If just one element remains,
+// it returns that element.
+func removeNull(list *document.Node, matches func(*document.Node) bool) *document.Node {
+	if len(list.Elements()) > 1 {
+		list.Items = slices.DeleteFunc(list.Items, matches)
+	}
+	if len(list.Elements()) != 1 {
+		return nil
+	}
+	return list.Items[0]
+}
+
+func standsForNull(variant *document.Node) bool { return meansNull(variant) || isOnlyNullable(variant) }
+
 // allowNull makes null a valid value of a schema.
 func allowNull(n *document.Node) {
 	switch name := n.Get("type").Str(); {
