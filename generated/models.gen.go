@@ -11,6 +11,11 @@ import (
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
+// Action masks one column in ReadRestrictions.
+type Action struct {
+	union json.RawMessage
+}
+
 type AndOrPredicate struct {
 	Left                 Predicate                  `json:"left"`
 	Right                Predicate                  `json:"right"`
@@ -75,6 +80,8 @@ type CatalogConfig struct {
 
 // CatalogObjectIdentifier identifies an object in the catalog by a list of levels, outermost first.
 type CatalogObjectIdentifier = []string
+
+type CatalogObjectLabels map[string]string
 
 type CommitReport struct {
 	Metadata             map[string]string          `json:"metadata,omitzero"`
@@ -230,6 +237,7 @@ type DataAccess string
 
 // Possible values of DataAccess.
 const (
+	DataAccessNone              DataAccess = "none"
 	DataAccessRemoteSigning     DataAccess = "remote-signing"
 	DataAccessVendedCredentials DataAccess = "vended-credentials"
 )
@@ -237,6 +245,7 @@ const (
 type DataFile struct {
 	ColumnSizes          *CountMap                  `json:"column-sizes,omitempty"`
 	Content              DataFileContent            `const:"data" json:"content"`
+	ContentStats         map[string]FieldStatistics `json:"content-stats,omitzero"`
 	FileFormat           FileFormat                 `json:"file-format"`
 	FilePath             string                     `json:"file-path"`
 	FileSizeInBytes      int64                      `json:"file-size-in-bytes"`
@@ -279,6 +288,7 @@ type EmptyPlanningResult struct {
 
 type EqualityDeleteFile struct {
 	Content              EqualityDeleteFileContent  `const:"equality-deletes" json:"content"`
+	ContentStats         map[string]FieldStatistics `json:"content-stats,omitzero"`
 	EqualityIDs          []int64                    `json:"equality-ids,omitzero"`
 	FileFormat           FileFormat                 `json:"file-format"`
 	FilePath             string                     `json:"file-path"`
@@ -341,7 +351,19 @@ type FetchScanTasksRequest struct {
 // FetchScanTasksResult contains the scan tasks of a plan task.
 type FetchScanTasksResult = ScanTasks
 
+type FieldLabels struct {
+	FieldID              int64                      `json:"field-id"`
+	Labels               map[string]string          `json:"labels"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
+}
+
 type FieldName = string
+
+// FieldStatistics contains the statistics of one column in a file.
+type FieldStatistics struct {
+	TotalBytes           *int64                     `json:"total-bytes,omitempty"`
+	AdditionalProperties map[string]json.RawMessage `json:"-"`
+}
 
 type FileFormat string
 
@@ -580,6 +602,13 @@ const (
 
 type IntegerTypeValue = int64
 
+// Labels describes a table or view and its fields, for example by owner or classification.
+type Labels struct {
+	Fields               []FieldLabels              `json:"fields,omitzero"`
+	ObjectLabels         CatalogObjectLabels        `json:"object-labels,omitzero"`
+	AdditionalProperties map[string]json.RawMessage `json:"-"`
+}
+
 type ListFunctionsResponse struct {
 	Identifiers []CatalogObjectIdentifier `json:"identifiers,omitzero"`
 
@@ -661,9 +690,16 @@ type LoadFunctionResult struct {
 type LoadTableResult struct {
 	Config map[string]string `json:"config,omitzero"`
 
+	// Labels describes a table or view and its fields, for example by owner or classification.
+	Labels *Labels `json:"labels,omitempty"`
+
 	// Metadata is the complete state of a table, as in its metadata file.
-	Metadata             TableMetadata              `json:"metadata" null:"false"`
-	MetadataLocation     nullable.Nullable[string]  `json:"metadata-location,omitempty"`
+	Metadata         TableMetadata             `json:"metadata" null:"false"`
+	MetadataLocation nullable.Nullable[string] `json:"metadata-location,omitempty"`
+
+	// ReadRestrictions contains the row filter and column masks for one caller; clients that don't
+	// know it read everything.
+	ReadRestrictions     *ReadRestrictions          `json:"read-restrictions,omitempty"`
 	RemoteSigningConfig  *RemoteSigningConfig       `json:"remote-signing-config,omitempty"`
 	StorageCredentials   []StorageCredential        `json:"storage-credentials,omitzero"`
 	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
@@ -682,6 +718,9 @@ const (
 type LoadViewResult struct {
 	Config map[string]string `json:"config,omitzero"`
 
+	// Labels describes a table or view and its fields, for example by owner or classification.
+	Labels *Labels `json:"labels,omitempty"`
+
 	// Metadata is the complete state of a view, as in its metadata file.
 	Metadata             ViewMetadata               `json:"metadata" null:"false"`
 	MetadataLocation     string                     `json:"metadata-location"`
@@ -689,6 +728,32 @@ type LoadViewResult struct {
 }
 
 type LongTypeValue = int64
+
+type MaskAlphanum struct {
+	Action               MaskAlphanumAction         `const:"mask-alphanum" json:"action"`
+	FieldID              int64                      `json:"field-id"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
+}
+
+type MaskAlphanumAction string
+
+// Possible values of MaskAlphanumAction.
+const (
+	MaskAlphanumActionMaskAlphanum MaskAlphanumAction = "mask-alphanum"
+)
+
+type MaskToFixedValue struct {
+	Action               MaskToFixedValueAction     `const:"mask-to-fixed-value" json:"action"`
+	FieldID              int64                      `json:"field-id"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
+}
+
+type MaskToFixedValueAction string
+
+// Possible values of MaskToFixedValueAction.
+const (
+	MaskToFixedValueActionMaskToFixedValue MaskToFixedValueAction = "mask-to-fixed-value"
+)
 
 type MetricResult struct {
 	union json.RawMessage
@@ -847,6 +912,7 @@ type PositionDeleteFile struct {
 	Content              PositionDeleteFileContent  `const:"position-deletes" json:"content"`
 	ContentOffset        *int64                     `json:"content-offset,omitempty"`
 	ContentSizeInBytes   *int64                     `json:"content-size-in-bytes,omitempty"`
+	ContentStats         map[string]FieldStatistics `json:"content-stats,omitzero"`
 	FileFormat           FileFormat                 `json:"file-format"`
 	FilePath             string                     `json:"file-path"`
 	FileSizeInBytes      int64                      `json:"file-size-in-bytes"`
@@ -876,6 +942,14 @@ type PrimitiveType = string
 
 type PrimitiveTypeValue struct {
 	union json.RawMessage
+}
+
+// ReadRestrictions contains the row filter and column masks for one caller; clients that don't know
+// it read everything.
+type ReadRestrictions struct {
+	RequiredColumnProjections []Action                   `json:"required-column-projections,omitzero"`
+	RequiredRowFilter         *Predicate                 `json:"required-row-filter,omitempty"`
+	AdditionalProperties      map[string]json.RawMessage `json:"-"`
 }
 
 type Reference struct {
@@ -953,6 +1027,19 @@ type RenameTableRequest struct {
 	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
 }
 
+type ReplaceWithNull struct {
+	Action               ReplaceWithNullAction      `const:"replace-with-null" json:"action"`
+	FieldID              int64                      `json:"field-id"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
+}
+
+type ReplaceWithNullAction string
+
+// Possible values of ReplaceWithNullAction.
+const (
+	ReplaceWithNullActionReplaceWithNull ReplaceWithNullAction = "replace-with-null"
+)
+
 // ReportMetricsRequest contains a scan report or a commit report.
 type ReportMetricsRequest struct {
 	ReportType string `json:"report-type"`
@@ -996,6 +1083,58 @@ type SetPredicateType string
 const (
 	SetPredicateTypeIn    SetPredicateType = "in"
 	SetPredicateTypeNotIn SetPredicateType = "not-in"
+)
+
+type Sha256Global struct {
+	Action               Sha256GlobalAction         `const:"sha-256-global" json:"action"`
+	FieldID              int64                      `json:"field-id"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
+}
+
+type Sha256GlobalAction string
+
+// Possible values of Sha256GlobalAction.
+const (
+	Sha256GlobalActionSha256Global Sha256GlobalAction = "sha-256-global"
+)
+
+type Sha256QueryLocal struct {
+	Action               Sha256QueryLocalAction     `const:"sha-256-query-local" json:"action"`
+	FieldID              int64                      `json:"field-id"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
+}
+
+type Sha256QueryLocalAction string
+
+// Possible values of Sha256QueryLocalAction.
+const (
+	Sha256QueryLocalActionSha256QueryLocal Sha256QueryLocalAction = "sha-256-query-local"
+)
+
+type ShowFirst4 struct {
+	Action               ShowFirst4Action           `const:"show-first-4" json:"action"`
+	FieldID              int64                      `json:"field-id"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
+}
+
+type ShowFirst4Action string
+
+// Possible values of ShowFirst4Action.
+const (
+	ShowFirst4ActionShowFirst4 ShowFirst4Action = "show-first-4"
+)
+
+type ShowLast4 struct {
+	Action               ShowLast4Action            `const:"show-last-4" json:"action"`
+	FieldID              int64                      `json:"field-id"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
+}
+
+type ShowLast4Action string
+
+// Possible values of ShowLast4Action.
+const (
+	ShowLast4ActionShowLast4 ShowLast4Action = "show-last-4"
 )
 
 // SortOrder defines the order of rows within data files.
@@ -1088,6 +1227,32 @@ type TrueExpressionType string
 // Possible values of TrueExpressionType.
 const (
 	TrueExpressionTypeTrue TrueExpressionType = "true"
+)
+
+type TruncateToMonth struct {
+	Action               TruncateToMonthAction      `const:"truncate-to-month" json:"action"`
+	FieldID              int64                      `json:"field-id"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
+}
+
+type TruncateToMonthAction string
+
+// Possible values of TruncateToMonthAction.
+const (
+	TruncateToMonthActionTruncateToMonth TruncateToMonthAction = "truncate-to-month"
+)
+
+type TruncateToYear struct {
+	Action               TruncateToYearAction       `const:"truncate-to-year" json:"action"`
+	FieldID              int64                      `json:"field-id"`
+	AdditionalProperties map[string]json.RawMessage `json:"-" absent:"kept"`
+}
+
+type TruncateToYearAction string
+
+// Possible values of TruncateToYearAction.
+const (
+	TruncateToYearActionTruncateToYear TruncateToYearAction = "truncate-to-year"
 )
 
 type UUIDTypeValue = string
@@ -1290,6 +1455,18 @@ func (t FetchScanTasksRequest) MarshalJSON() ([]byte, error) { return jsoncodec.
 func (t *FetchScanTasksRequest) UnmarshalJSON(text []byte) error { return codec.Unmarshal(text, t) }
 
 // MarshalJSON writes the fields and AdditionalProperties as one object.
+func (t FieldLabels) MarshalJSON() ([]byte, error) { return jsoncodec.Marshal(t) }
+
+// UnmarshalJSON collects unknown properties in AdditionalProperties.
+func (t *FieldLabels) UnmarshalJSON(text []byte) error { return codec.Unmarshal(text, t) }
+
+// MarshalJSON writes the fields and AdditionalProperties as one object.
+func (t FieldStatistics) MarshalJSON() ([]byte, error) { return jsoncodec.Marshal(t) }
+
+// UnmarshalJSON collects unknown properties in AdditionalProperties.
+func (t *FieldStatistics) UnmarshalJSON(text []byte) error { return codec.Unmarshal(text, t) }
+
+// MarshalJSON writes the fields and AdditionalProperties as one object.
 func (t FileScanTask) MarshalJSON() ([]byte, error) { return jsoncodec.Marshal(t) }
 
 // UnmarshalJSON collects unknown properties in AdditionalProperties.
@@ -1378,6 +1555,12 @@ func (t IDReference) MarshalJSON() ([]byte, error) { return jsoncodec.Marshal(t)
 func (t *IDReference) UnmarshalJSON(text []byte) error { return codec.Unmarshal(text, t) }
 
 // MarshalJSON writes the fields and AdditionalProperties as one object.
+func (t Labels) MarshalJSON() ([]byte, error) { return jsoncodec.Marshal(t) }
+
+// UnmarshalJSON collects unknown properties in AdditionalProperties.
+func (t *Labels) UnmarshalJSON(text []byte) error { return codec.Unmarshal(text, t) }
+
+// MarshalJSON writes the fields and AdditionalProperties as one object.
 func (t ListFunctionsResponse) MarshalJSON() ([]byte, error) { return jsoncodec.Marshal(t) }
 
 // UnmarshalJSON collects unknown properties in AdditionalProperties.
@@ -1432,6 +1615,18 @@ func (t LoadViewResult) MarshalJSON() ([]byte, error) { return jsoncodec.Marshal
 func (t *LoadViewResult) UnmarshalJSON(text []byte) error { return codec.Unmarshal(text, t) }
 
 // MarshalJSON writes the fields and AdditionalProperties as one object.
+func (t MaskAlphanum) MarshalJSON() ([]byte, error) { return jsoncodec.Marshal(t) }
+
+// UnmarshalJSON collects unknown properties in AdditionalProperties.
+func (t *MaskAlphanum) UnmarshalJSON(text []byte) error { return codec.Unmarshal(text, t) }
+
+// MarshalJSON writes the fields and AdditionalProperties as one object.
+func (t MaskToFixedValue) MarshalJSON() ([]byte, error) { return jsoncodec.Marshal(t) }
+
+// UnmarshalJSON collects unknown properties in AdditionalProperties.
+func (t *MaskToFixedValue) UnmarshalJSON(text []byte) error { return codec.Unmarshal(text, t) }
+
+// MarshalJSON writes the fields and AdditionalProperties as one object.
 func (t NamedReference) MarshalJSON() ([]byte, error) { return jsoncodec.Marshal(t) }
 
 // UnmarshalJSON collects unknown properties in AdditionalProperties.
@@ -1476,6 +1671,12 @@ func (t PositionDeleteFile) MarshalJSON() ([]byte, error) { return jsoncodec.Mar
 func (t *PositionDeleteFile) UnmarshalJSON(text []byte) error { return codec.Unmarshal(text, t) }
 
 // MarshalJSON writes the fields and AdditionalProperties as one object.
+func (t ReadRestrictions) MarshalJSON() ([]byte, error) { return jsoncodec.Marshal(t) }
+
+// UnmarshalJSON collects unknown properties in AdditionalProperties.
+func (t *ReadRestrictions) UnmarshalJSON(text []byte) error { return codec.Unmarshal(text, t) }
+
+// MarshalJSON writes the fields and AdditionalProperties as one object.
 func (t RegisterTableRequest) MarshalJSON() ([]byte, error) { return jsoncodec.Marshal(t) }
 
 // UnmarshalJSON collects unknown properties in AdditionalProperties.
@@ -1512,6 +1713,12 @@ func (t RenameTableRequest) MarshalJSON() ([]byte, error) { return jsoncodec.Mar
 func (t *RenameTableRequest) UnmarshalJSON(text []byte) error { return codec.Unmarshal(text, t) }
 
 // MarshalJSON writes the fields and AdditionalProperties as one object.
+func (t ReplaceWithNull) MarshalJSON() ([]byte, error) { return jsoncodec.Marshal(t) }
+
+// UnmarshalJSON collects unknown properties in AdditionalProperties.
+func (t *ReplaceWithNull) UnmarshalJSON(text []byte) error { return codec.Unmarshal(text, t) }
+
+// MarshalJSON writes the fields and AdditionalProperties as one object.
 func (t ScanReport) MarshalJSON() ([]byte, error) { return jsoncodec.Marshal(t) }
 
 // UnmarshalJSON collects unknown properties in AdditionalProperties.
@@ -1528,6 +1735,30 @@ func (t SetPredicate) MarshalJSON() ([]byte, error) { return jsoncodec.Marshal(t
 
 // UnmarshalJSON collects unknown properties in AdditionalProperties.
 func (t *SetPredicate) UnmarshalJSON(text []byte) error { return codec.Unmarshal(text, t) }
+
+// MarshalJSON writes the fields and AdditionalProperties as one object.
+func (t Sha256Global) MarshalJSON() ([]byte, error) { return jsoncodec.Marshal(t) }
+
+// UnmarshalJSON collects unknown properties in AdditionalProperties.
+func (t *Sha256Global) UnmarshalJSON(text []byte) error { return codec.Unmarshal(text, t) }
+
+// MarshalJSON writes the fields and AdditionalProperties as one object.
+func (t Sha256QueryLocal) MarshalJSON() ([]byte, error) { return jsoncodec.Marshal(t) }
+
+// UnmarshalJSON collects unknown properties in AdditionalProperties.
+func (t *Sha256QueryLocal) UnmarshalJSON(text []byte) error { return codec.Unmarshal(text, t) }
+
+// MarshalJSON writes the fields and AdditionalProperties as one object.
+func (t ShowFirst4) MarshalJSON() ([]byte, error) { return jsoncodec.Marshal(t) }
+
+// UnmarshalJSON collects unknown properties in AdditionalProperties.
+func (t *ShowFirst4) UnmarshalJSON(text []byte) error { return codec.Unmarshal(text, t) }
+
+// MarshalJSON writes the fields and AdditionalProperties as one object.
+func (t ShowLast4) MarshalJSON() ([]byte, error) { return jsoncodec.Marshal(t) }
+
+// UnmarshalJSON collects unknown properties in AdditionalProperties.
+func (t *ShowLast4) UnmarshalJSON(text []byte) error { return codec.Unmarshal(text, t) }
 
 // MarshalJSON writes the fields and AdditionalProperties as one object.
 func (t StorageCredential) MarshalJSON() ([]byte, error) { return jsoncodec.Marshal(t) }
@@ -1558,6 +1789,18 @@ func (t TrueExpression) MarshalJSON() ([]byte, error) { return jsoncodec.Marshal
 
 // UnmarshalJSON collects unknown properties in AdditionalProperties.
 func (t *TrueExpression) UnmarshalJSON(text []byte) error { return codec.Unmarshal(text, t) }
+
+// MarshalJSON writes the fields and AdditionalProperties as one object.
+func (t TruncateToMonth) MarshalJSON() ([]byte, error) { return jsoncodec.Marshal(t) }
+
+// UnmarshalJSON collects unknown properties in AdditionalProperties.
+func (t *TruncateToMonth) UnmarshalJSON(text []byte) error { return codec.Unmarshal(text, t) }
+
+// MarshalJSON writes the fields and AdditionalProperties as one object.
+func (t TruncateToYear) MarshalJSON() ([]byte, error) { return jsoncodec.Marshal(t) }
+
+// UnmarshalJSON collects unknown properties in AdditionalProperties.
+func (t *TruncateToYear) UnmarshalJSON(text []byte) error { return codec.Unmarshal(text, t) }
 
 // MarshalJSON writes the fields and AdditionalProperties as one object.
 func (t UnaryPredicate) MarshalJSON() ([]byte, error) { return jsoncodec.Marshal(t) }
@@ -1592,6 +1835,256 @@ func (t ValueMap) MarshalJSON() ([]byte, error) { return jsoncodec.Marshal(t) }
 
 // UnmarshalJSON collects unknown properties in AdditionalProperties.
 func (t *ValueMap) UnmarshalJSON(text []byte) error { return codec.Unmarshal(text, t) }
+
+// AsMaskAlphanum returns the union's MaskAlphanum variant, or an error if it holds another.
+func (t Action) AsMaskAlphanum() (value MaskAlphanum, err error) {
+	return codec.As[MaskAlphanum](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"mask-alphanum"}, Required: []string{"action"}})
+}
+
+// FromMaskAlphanum sets the union to value, with the discriminator "mask-alphanum".
+func (t *Action) FromMaskAlphanum(value MaskAlphanum) error {
+	return codec.From(&t.union, value, "action", "mask-alphanum")
+}
+
+// AsMaskToFixedValue returns the union's MaskToFixedValue variant, or an error if it holds another.
+func (t Action) AsMaskToFixedValue() (value MaskToFixedValue, err error) {
+	return codec.As[MaskToFixedValue](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"mask-to-fixed-value"}, Required: []string{"action"}})
+}
+
+// FromMaskToFixedValue sets the union to value, with the discriminator "mask-to-fixed-value".
+func (t *Action) FromMaskToFixedValue(value MaskToFixedValue) error {
+	return codec.From(&t.union, value, "action", "mask-to-fixed-value")
+}
+
+// AsReplaceWithNull returns the union's ReplaceWithNull variant, or an error if it holds another.
+func (t Action) AsReplaceWithNull() (value ReplaceWithNull, err error) {
+	return codec.As[ReplaceWithNull](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"replace-with-null"}, Required: []string{"action"}})
+}
+
+// FromReplaceWithNull sets the union to value, with the discriminator "replace-with-null".
+func (t *Action) FromReplaceWithNull(value ReplaceWithNull) error {
+	return codec.From(&t.union, value, "action", "replace-with-null")
+}
+
+// AsShowFirst4 returns the union's ShowFirst4 variant, or an error if it holds another.
+func (t Action) AsShowFirst4() (value ShowFirst4, err error) {
+	return codec.As[ShowFirst4](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"show-first-4"}, Required: []string{"action"}})
+}
+
+// FromShowFirst4 sets the union to value, with the discriminator "show-first-4".
+func (t *Action) FromShowFirst4(value ShowFirst4) error {
+	return codec.From(&t.union, value, "action", "show-first-4")
+}
+
+// AsShowLast4 returns the union's ShowLast4 variant, or an error if it holds another.
+func (t Action) AsShowLast4() (value ShowLast4, err error) {
+	return codec.As[ShowLast4](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"show-last-4"}, Required: []string{"action"}})
+}
+
+// FromShowLast4 sets the union to value, with the discriminator "show-last-4".
+func (t *Action) FromShowLast4(value ShowLast4) error {
+	return codec.From(&t.union, value, "action", "show-last-4")
+}
+
+// AsTruncateToYear returns the union's TruncateToYear variant, or an error if it holds another.
+func (t Action) AsTruncateToYear() (value TruncateToYear, err error) {
+	return codec.As[TruncateToYear](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"truncate-to-year"}, Required: []string{"action"}})
+}
+
+// FromTruncateToYear sets the union to value, with the discriminator "truncate-to-year".
+func (t *Action) FromTruncateToYear(value TruncateToYear) error {
+	return codec.From(&t.union, value, "action", "truncate-to-year")
+}
+
+// AsTruncateToMonth returns the union's TruncateToMonth variant, or an error if it holds another.
+func (t Action) AsTruncateToMonth() (value TruncateToMonth, err error) {
+	return codec.As[TruncateToMonth](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"truncate-to-month"}, Required: []string{"action"}})
+}
+
+// FromTruncateToMonth sets the union to value, with the discriminator "truncate-to-month".
+func (t *Action) FromTruncateToMonth(value TruncateToMonth) error {
+	return codec.From(&t.union, value, "action", "truncate-to-month")
+}
+
+// AsSha256Global returns the union's Sha256Global variant, or an error if it holds another.
+func (t Action) AsSha256Global() (value Sha256Global, err error) {
+	return codec.As[Sha256Global](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"sha-256-global"}, Required: []string{"action"}})
+}
+
+// FromSha256Global sets the union to value, with the discriminator "sha-256-global".
+func (t *Action) FromSha256Global(value Sha256Global) error {
+	return codec.From(&t.union, value, "action", "sha-256-global")
+}
+
+// AsSha256QueryLocal returns the union's Sha256QueryLocal variant, or an error if it holds another.
+func (t Action) AsSha256QueryLocal() (value Sha256QueryLocal, err error) {
+	return codec.As[Sha256QueryLocal](t.union,
+		codec.Variant{Types: codec.JSONObject, Tag: "action", Values: []string{"sha-256-query-local"}, Required: []string{"action"}})
+}
+
+// FromSha256QueryLocal sets the union to value, with the discriminator "sha-256-query-local".
+func (t *Action) FromSha256QueryLocal(value Sha256QueryLocal) error {
+	return codec.From(&t.union, value, "action", "sha-256-query-local")
+}
+
+// Discriminator returns the "action" property, which identifies the union's variant.
+func (t Action) Discriminator() (string, error) {
+	return codec.Discriminator(t.union, "action")
+}
+
+// ValueByDiscriminator decodes the union as the type that its discriminator names.
+func (t Action) ValueByDiscriminator() (any, error) {
+	value, err := t.Discriminator()
+	if err != nil {
+		return nil, err
+	}
+	switch value {
+	case "mask-alphanum":
+		return t.AsMaskAlphanum()
+	case "mask-to-fixed-value":
+		return t.AsMaskToFixedValue()
+	case "replace-with-null":
+		return t.AsReplaceWithNull()
+	case "sha-256-global":
+		return t.AsSha256Global()
+	case "sha-256-query-local":
+		return t.AsSha256QueryLocal()
+	case "show-first-4":
+		return t.AsShowFirst4()
+	case "show-last-4":
+		return t.AsShowLast4()
+	case "truncate-to-month":
+		return t.AsTruncateToMonth()
+	case "truncate-to-year":
+		return t.AsTruncateToYear()
+	}
+	return nil, errors.New("unknown discriminator value: " + value)
+}
+
+// ActionVisitor has a method for each variant of Action. If a spec update adds a variant, the
+// compiler reports each implementation that lacks its method.
+type ActionVisitor interface {
+	VisitMaskAlphanum(MaskAlphanum) error
+	VisitMaskToFixedValue(MaskToFixedValue) error
+	VisitReplaceWithNull(ReplaceWithNull) error
+	VisitShowFirst4(ShowFirst4) error
+	VisitShowLast4(ShowLast4) error
+	VisitTruncateToYear(TruncateToYear) error
+	VisitTruncateToMonth(TruncateToMonth) error
+	VisitSha256Global(Sha256Global) error
+	VisitSha256QueryLocal(Sha256QueryLocal) error
+}
+
+// Visit calls the visitor's method for the variant that the discriminator names, and returns its
+// error.
+func (t Action) Visit(visitor ActionVisitor) error {
+	value, err := t.Discriminator()
+	if err != nil {
+		return err
+	}
+	switch value {
+	case "mask-alphanum":
+		return codec.Visit(t.AsMaskAlphanum, visitor.VisitMaskAlphanum)
+	case "mask-to-fixed-value":
+		return codec.Visit(t.AsMaskToFixedValue, visitor.VisitMaskToFixedValue)
+	case "replace-with-null":
+		return codec.Visit(t.AsReplaceWithNull, visitor.VisitReplaceWithNull)
+	case "sha-256-global":
+		return codec.Visit(t.AsSha256Global, visitor.VisitSha256Global)
+	case "sha-256-query-local":
+		return codec.Visit(t.AsSha256QueryLocal, visitor.VisitSha256QueryLocal)
+	case "show-first-4":
+		return codec.Visit(t.AsShowFirst4, visitor.VisitShowFirst4)
+	case "show-last-4":
+		return codec.Visit(t.AsShowLast4, visitor.VisitShowLast4)
+	case "truncate-to-month":
+		return codec.Visit(t.AsTruncateToMonth, visitor.VisitTruncateToMonth)
+	case "truncate-to-year":
+		return codec.Visit(t.AsTruncateToYear, visitor.VisitTruncateToYear)
+	}
+	return errors.New("unknown discriminator value: " + value)
+}
+
+// ActionFuncs implements ActionVisitor with an optional function for each variant.
+type ActionFuncs struct {
+	MaskAlphanum     func(MaskAlphanum) error
+	MaskToFixedValue func(MaskToFixedValue) error
+	ReplaceWithNull  func(ReplaceWithNull) error
+	ShowFirst4       func(ShowFirst4) error
+	ShowLast4        func(ShowLast4) error
+	TruncateToYear   func(TruncateToYear) error
+	TruncateToMonth  func(TruncateToMonth) error
+	Sha256Global     func(Sha256Global) error
+	Sha256QueryLocal func(Sha256QueryLocal) error
+
+	// Other is called with the name of any variant that has no function. If it is nil, such a
+	// variant causes a 400 error.
+	Other func(variant string) error
+}
+
+var _ ActionVisitor = ActionFuncs{}
+
+// VisitMaskAlphanum implements ActionVisitor.
+func (f ActionFuncs) VisitMaskAlphanum(value MaskAlphanum) error {
+	return codec.CallOrOther(f.MaskAlphanum, value, f.Other, "mask-alphanum")
+}
+
+// VisitMaskToFixedValue implements ActionVisitor.
+func (f ActionFuncs) VisitMaskToFixedValue(value MaskToFixedValue) error {
+	return codec.CallOrOther(f.MaskToFixedValue, value, f.Other, "mask-to-fixed-value")
+}
+
+// VisitReplaceWithNull implements ActionVisitor.
+func (f ActionFuncs) VisitReplaceWithNull(value ReplaceWithNull) error {
+	return codec.CallOrOther(f.ReplaceWithNull, value, f.Other, "replace-with-null")
+}
+
+// VisitShowFirst4 implements ActionVisitor.
+func (f ActionFuncs) VisitShowFirst4(value ShowFirst4) error {
+	return codec.CallOrOther(f.ShowFirst4, value, f.Other, "show-first-4")
+}
+
+// VisitShowLast4 implements ActionVisitor.
+func (f ActionFuncs) VisitShowLast4(value ShowLast4) error {
+	return codec.CallOrOther(f.ShowLast4, value, f.Other, "show-last-4")
+}
+
+// VisitTruncateToYear implements ActionVisitor.
+func (f ActionFuncs) VisitTruncateToYear(value TruncateToYear) error {
+	return codec.CallOrOther(f.TruncateToYear, value, f.Other, "truncate-to-year")
+}
+
+// VisitTruncateToMonth implements ActionVisitor.
+func (f ActionFuncs) VisitTruncateToMonth(value TruncateToMonth) error {
+	return codec.CallOrOther(f.TruncateToMonth, value, f.Other, "truncate-to-month")
+}
+
+// VisitSha256Global implements ActionVisitor.
+func (f ActionFuncs) VisitSha256Global(value Sha256Global) error {
+	return codec.CallOrOther(f.Sha256Global, value, f.Other, "sha-256-global")
+}
+
+// VisitSha256QueryLocal implements ActionVisitor.
+func (f ActionFuncs) VisitSha256QueryLocal(value Sha256QueryLocal) error {
+	return codec.CallOrOther(f.Sha256QueryLocal, value, f.Other, "sha-256-query-local")
+}
+
+// MarshalJSON implements json.Marshaler.
+func (t Action) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (t *Action) UnmarshalJSON(text []byte) error {
+	t.union = nil // a copy of the union may share the old text
+	return t.union.UnmarshalJSON(text)
+}
 
 // AsApplyFunctionString returns the union's ApplyFunctionString variant, or an error if it holds
 // another.

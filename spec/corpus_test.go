@@ -17,8 +17,8 @@ func TestCorpusDocumentIsImportedFromUpstream(t *testing.T) {
 	if n := len(decode[openAPI](t, spec.Document()).operations(t)); n != 35 {
 		t.Errorf("the spec has %d operations, want 35", n)
 	}
-	source := upstream.Spec(t, "iceberg-main-2026-08-21.yaml")
-	want, err := generator.CopyWithoutDescriptions("upstream", source, "https://github.com/apache/iceberg/blob/0e7a36d48f/open-api/rest-catalog-open-api.yaml")
+	source := upstream.Spec(t, "iceberg-main-2026-12-30.yaml")
+	want, err := generator.CopyWithoutDescriptions("upstream", source, "https://github.com/apache/iceberg/blob/ce1ce419f9/open-api/rest-catalog-open-api.yaml")
 	if err != nil {
 		t.Fatal(err)
 	}

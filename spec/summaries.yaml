@@ -96,6 +96,9 @@ schemas:
   RegisterTableRequest: contains the name of a table and the location of its metadata file.
   RenameTableRequest: contains the old and new names of a table or view.
   LoadTableResult: contains a table's metadata, the path of its metadata file, and the settings to read its data.
+  ReadRestrictions: contains the row filter and column masks for one caller; clients that don't know it read everything.
+  Action: masks one column in ReadRestrictions.
+  Labels: describes a table or view and its fields, for example by owner or classification.
   LoadCredentialsResponse: contains new credentials for a table's files.
   UnregisterTableResult: contains the last metadata of a removed table.
   CommitTableRequest: contains changes to a table, and the requirements for them.
@@ -126,6 +129,7 @@ schemas:
   PlanTableScanResult: is a finished plan, the ID of an unfinished plan, or an error.
   FetchPlanningResult: contains the status of a plan, and its tasks when it is finished.
   FetchScanTasksResult: contains the scan tasks of a plan task.
+  FieldStatistics: contains the statistics of one column in a file.
   FileScanTask: is a data file to read, with its delete files and residual filter.
 
   # Views

@@ -21,7 +21,7 @@ func newCopyWithoutDescriptionsCommand() *cobra.Command {
 			"schemas, statuses, media types and security. It leaves out descriptions, summaries,\n" +
 			"examples, comments and extensions, and bundles a multi-file spec into one file.",
 		Example: "  gen import --from rest-catalog-open-api.yaml \\\n" +
-			"      --source https://github.com/apache/iceberg/blob/0e7a36d48f/open-api/rest-catalog-open-api.yaml",
+			"      --source https://github.com/apache/iceberg/blob/ce1ce419f9/open-api/rest-catalog-open-api.yaml",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return importSpec(cmd, from, out, source) },
 	}

@@ -11,10 +11,10 @@
       <system-out>a remark</system-out>
     </testcase>
     <testcase name="concurrent" classname="conform.createTable" time="1.500">
-      <failure type="must" message="8 concurrent requests get &lt;b&gt;different&lt;/b&gt; responses">Requests with the same key change the catalog at most once (rest-catalog-open-api.yaml, parameter Idempotency-Key)&#xA;https://github.com/apache/iceberg/blob/0e7a36d48f/open-api/rest-catalog-open-api.yaml#L2222&#xA;POST /v1/namespaces/conform_x_1a/tables key 019ad9a4-0000-7000-8000-000000000001 (request 1): 200 {&#34;name&#34;:&#34;&lt;script&gt;&#34;}&#xA;POST /v1/namespaces/conform_x_1a/tables key 019ad9a4-0000-7000-8000-000000000001 (request 2): 409, Retry-After 1&#xA;POST /v1/namespaces/conform_x_1a/tables key 019ad9a4-0000-7000-8000-000000000001 (request 3): no response within 30s&#xA;</failure>
+      <failure type="must" message="8 concurrent requests get &lt;b&gt;different&lt;/b&gt; responses">Requests with the same key change the catalog at most once (rest-catalog-open-api.yaml, parameter Idempotency-Key)&#xA;https://github.com/apache/iceberg/blob/ce1ce419f9/open-api/rest-catalog-open-api.yaml#L2289&#xA;POST /v1/namespaces/conform_x_1a/tables key 019ad9a4-0000-7000-8000-000000000001 (request 1): 200 {&#34;name&#34;:&#34;&lt;script&gt;&#34;}&#xA;POST /v1/namespaces/conform_x_1a/tables key 019ad9a4-0000-7000-8000-000000000001 (request 2): 409, Retry-After 1&#xA;POST /v1/namespaces/conform_x_1a/tables key 019ad9a4-0000-7000-8000-000000000001 (request 3): no response within 30s&#xA;</failure>
     </testcase>
     <testcase name="refusal" classname="conform.createTable" time="1.500">
-      <error type="must" message="GET /v1/namespaces failed: 500">Successes and deterministic 4xx responses are stored and replayed (rest-catalog-open-api.yaml, parameter Idempotency-Key)&#xA;https://github.com/apache/iceberg/blob/0e7a36d48f/open-api/rest-catalog-open-api.yaml#L2222&#xA;</error>
+      <error type="must" message="GET /v1/namespaces failed: 500">Successes and deterministic 4xx responses are stored and replayed (rest-catalog-open-api.yaml, parameter Idempotency-Key)&#xA;https://github.com/apache/iceberg/blob/ce1ce419f9/open-api/rest-catalog-open-api.yaml#L2289&#xA;</error>
     </testcase>
     <testcase name="etag" classname="conform.createTable" time="1.500">
       <skipped message="the response has no ETag"></skipped>

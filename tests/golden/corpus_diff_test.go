@@ -22,11 +22,11 @@ var incompatibleSymbol = regexp.MustCompile(`(?m)^- (?:\(\*)?(\w+)\)?(\.\w+)?.*`
 
 // TestCorpusDiffAgreesWithApidiff compares the generated code for every ordered pair of Iceberg
 // specs: gen diff must flag each symbol that apidiff reports as incompatible. Without -whole, it
-// uses only the two newest specs.
+// uses only the newest spec and that of Iceberg 1.11.
 func TestCorpusDiffAgreesWithApidiff(t *testing.T) {
 	t.Parallel()
 	apidiff := strings.TrimSpace(output(t, filepath.Join(projectRoot(t), "tools/release"), "go", "tool", "-n", "apidiff"))
-	names := upstream.Files[:2]
+	names := []string{upstream.Files[0], "iceberg-1.11.0.yaml"}
 	if *wholeCorpus {
 		names = slices.Concat(upstream.Files, upstream.Find(t, "corpus/prs"),
 			[]string{"corpus/family/lakekeeper-rest-catalog.yaml", "corpus/family/duckdb-vendored.yaml"})

@@ -24,7 +24,8 @@ var upstreamFacts = []struct {
 	file, pkg             string
 	operations, declaring int
 }{
-	{"iceberg-main-2026-08-21.yaml", "icebergmain", 35, 17},
+	{"iceberg-main-2026-12-30.yaml", "icebergmain", 35, 17},
+	{"iceberg-main-2026-08-21.yaml", "icebergaugust", 35, 17},
 	{"iceberg-1.11.0.yaml", "iceberg111", 32, 16},
 	{"iceberg-1.6.1.yaml", "iceberg161", 25, 0},
 }

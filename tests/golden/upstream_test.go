@@ -17,7 +17,7 @@ func specConfig(name string) generator.Config {
 	return c
 }
 
-// TestHeavyAdditions merges the newest and the proposed parts of the Iceberg spec into our copy,
+// TestHeavyAdditions merges proposed parts of the Iceberg spec into our copy,
 // and checks that they need no configuration change.
 func TestHeavyAdditions(t *testing.T) {
 	t.Parallel()

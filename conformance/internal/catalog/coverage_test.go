@@ -62,8 +62,8 @@ func readSpec(t *testing.T) (subjects, sources map[string]bool) {
 				subjects[value] = true
 			}
 		}
-		// A new type can be missing in the mapping.
-		if action := s.Properties["action"].Const; action != "" {
+		// A new type can be missing in the mapping. Read restrictions have actions too.
+		if action := s.Properties["action"].Const; action != "" && strings.HasSuffix(name, "Update") {
 			subjects[action] = true
 		}
 		if value := s.Properties["type"].Const; strings.HasPrefix(value, "assert-") {

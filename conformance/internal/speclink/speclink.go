@@ -7,7 +7,7 @@ import (
 )
 
 // RESTSpec is the revision of the REST spec that the cases follow.
-const RESTSpec = "https://github.com/apache/iceberg/blob/0e7a36d48f/open-api/rest-catalog-open-api.yaml"
+const RESTSpec = "https://github.com/apache/iceberg/blob/ce1ce419f9/open-api/rest-catalog-open-api.yaml"
 
 // lines maps each cited part of RESTSpec to its line number, as in "operation loadTable=1000".
 // TestCorpusLinks in package conformance checks the file, and regenerates it with -update.

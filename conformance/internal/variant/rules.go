@@ -68,7 +68,10 @@ var rules = []rule{
 	{places: "query.purgeRequested", mayReject: "true", reason: "a server need not purge tables"},
 	{places: "header.Idempotency-Key", fixed: true, reason: "the catalog suite sends no keys"},
 	{places: "header.If-None-Match", only: []value{{"unknown", `"conform"`}, {"weak", `W/"conform"`}}, reason: "HTTP defines the form of an ETag"},
-	{places: "header.X-Iceberg-Access-Delegation", invalid: "empty", reason: "a header without a value requests no mechanism"},
+	{
+		places: "header.X-Iceberg-Access-Delegation", invalid: "empty", mayReject: "none all",
+		reason: "a header without a value requests no mechanism, and none is newer than the spec of Iceberg 1.12",
+	},
 	{places: "query.pageToken query.planId", fixed: true, reason: "only the server can issue a value"},
 	{
 		places: "query.referenced-by", only: []value{{"views", "conform\x1fouter,conform\x1finner"}}, mayReject: "*",

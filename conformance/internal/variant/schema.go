@@ -64,6 +64,11 @@ func (s *Spec) merge(into *schema, node object, owner string, value any) {
 		}
 	}
 	maps.Copy(into.keywords, node)
+	for _, name := range rest.AsList(node["type"]) { // such as [integer, "null"]
+		if name != "null" {
+			into.keywords["type"] = name
+		}
+	}
 	into.required = append(into.required, rest.AsList(node["required"])...)
 	for name, property := range rest.AsObject(node["properties"]) {
 		into.properties[name] = propertySchema{property, owner + "." + name}

@@ -15,6 +15,7 @@ import (
 
 // Files lists Apache Iceberg's specs, newest first.
 var Files = []string{
+	"iceberg-main-2026-12-30.yaml",
 	"iceberg-main-2026-08-21.yaml",
 	"iceberg-1.11.0.yaml",
 	"iceberg-1.6.1.yaml",
