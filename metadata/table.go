@@ -70,7 +70,8 @@ func storedTable(fileLocation string, text []byte) (*Table, error) {
 }
 
 // SelectSnapshots returns the metadata and ETag for a loadTable response. mode is the snapshots
-// query parameter: "all", "refs" or empty. The caller must not modify text.
+// query parameter: "all", "refs" or empty. The caller must not modify text. The ETag covers only
+// the metadata, not read restrictions or labels; see runtime.NotModified.
 func (t *Table) SelectSnapshots(mode string) (text json.RawMessage, etag string, err error) {
 	parsed, err := tables.ParseSnapshotMode(mode)
 	if err != nil {

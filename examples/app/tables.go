@@ -123,12 +123,14 @@ func (s *store) loadTable(ctx context.Context, in catalog.LoadTableInput) (*cata
 	if err != nil {
 		return nil, err
 	}
+	result := &catalog.LoadTableResult{Metadata: text}
+	result.MetadataLocation.Set(row.MetadataLocation)
+
+	// This tag covers only the metadata. If the result has read restrictions or labels, extend it
+	// as in ../catalog/result.go, or a client with a cached table would miss a new restriction.
 	if runtime.NotModified(ctx, etag) { // the client's copy is current, so it gets a 304
 		return nil, nil
 	}
-
-	result := &catalog.LoadTableResult{Metadata: text}
-	result.MetadataLocation.Set(row.MetadataLocation)
 	return result, nil
 }
 

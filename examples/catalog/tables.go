@@ -22,15 +22,7 @@ func (s *server) createTable(ctx context.Context, in catalog.CreateTableInput) (
 	if err != nil {
 		return nil, err
 	}
-	if valueOf(in.Body.StageCreate) { // the client writes its files, and creates the table with a commit
-		return &catalog.LoadTableResult{Metadata: table.JSON()}, nil
-	}
-
-	result := tableResult(ctx, table)
-	if err := s.setFile(ctx, e, &table.File); err != nil {
-		return nil, err
-	}
-	return result, nil
+	return s.addTable(ctx, e, table)
 }
 
 func (s *server) registerTable(ctx context.Context, in catalog.RegisterTableInput) (*catalog.LoadTableResult, error) {
@@ -52,24 +44,28 @@ func (s *server) registerTable(ctx context.Context, in catalog.RegisterTableInpu
 	if err := s.reserveName(ctx, e, valueOf(in.Body.Overwrite)); err != nil {
 		return nil, err
 	}
+	return s.addTable(ctx, e, table)
+}
 
-	result := tableResult(ctx, table)
+// addTable points a reserved name at a table's metadata file, and returns the response.
+func (s *server) addTable(ctx context.Context, e entry, table *metadata.Table) (*catalog.LoadTableResult, error) {
+	result, etag, err := tableResult(ctx, e, table, "all")
+	if err != nil {
+		return nil, err
+	}
+	if table.FileLocation() == "" { // staged: the client writes its files, and creates the table with a commit
+		return result, nil
+	}
 	if err := s.setFile(ctx, e, &table.File); err != nil {
 		return nil, err
 	}
+	runtime.SetHeader(ctx, "ETag", etag)
 	return result, nil
 }
 
-// tableResult builds a table response and sets the ETag header.
-func tableResult(ctx context.Context, table *metadata.Table) *catalog.LoadTableResult {
-	runtime.SetHeader(ctx, "ETag", table.ETag())
-	result := &catalog.LoadTableResult{Metadata: table.JSON()}
-	result.MetadataLocation.Set(table.FileLocation())
-	return result
-}
-
 func (s *server) loadTable(ctx context.Context, in catalog.LoadTableInput) (*catalog.LoadTableResult, error) {
-	location, err := s.findFile(ctx, entry{kindTable, joined(in.NamespaceLevels()), in.Table})
+	e := entry{kindTable, joined(in.NamespaceLevels()), in.Table}
+	location, err := s.findFile(ctx, e)
 	if err != nil {
 		return nil, err
 	}
@@ -77,19 +73,15 @@ func (s *server) loadTable(ctx context.Context, in catalog.LoadTableInput) (*cat
 	if err != nil {
 		return nil, err
 	}
-	text, etag, err := table.SelectSnapshots(string(valueOf(in.Snapshots)))
+	result, etag, err := tableResult(ctx, e, table, string(valueOf(in.Snapshots)))
 	if err != nil {
 		return nil, err
 	}
 	if runtime.NotModified(ctx, etag) { // the client has this version, and gets 304
 		return nil, nil
 	}
-
-	result := &catalog.LoadTableResult{Metadata: text}
-	result.MetadataLocation.Set(location)
 	return result, nil
 }
-
 func (s *server) listTables(ctx context.Context, in catalog.ListTablesInput) (*catalog.ListTablesResponse, error) {
 	return s.list(ctx, kindTable, joined(in.NamespaceLevels()), in.PageToken, in.PageSize)
 }
