@@ -128,7 +128,7 @@ func (r *Recovery) successOfChange(h *History, before string, now subrequest.Res
 		}
 	case iceberg.Register:
 		// The client needs credentials, but the subrequest didn't ask for any.
-		if r.HTTP.Header.Get(subrequest.DelegationHeader) != "" {
+		if subrequest.NeedsDelegation(r.HTTP.Header) {
 			return nil
 		}
 		requested := httpmsg.SplitObject(r.decodedBody())["metadata-location"]

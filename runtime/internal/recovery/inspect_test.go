@@ -116,6 +116,8 @@ func TestLostRegistrationIsConfirmedByMetadataLocation(t *testing.T) {
 		"the requested file":           {uuid: "b", want: verdict.Succeed},
 		"another client's file":        {uuid: "c", want: verdict.StateUnknown},
 		"the client needs credentials": {uuid: "b", delegation: "vended-credentials", want: verdict.StateUnknown},
+		"the client needs none":        {uuid: "b", delegation: "none", want: verdict.Succeed},
+		"the client can do without":    {uuid: "b", delegation: "vended-credentials, none", want: verdict.Succeed},
 	} {
 		withCatalog(t, name, func(t *testing.T, c *catalog) {
 			first := &recovery.History{Key: "key"}

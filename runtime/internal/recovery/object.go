@@ -44,13 +44,29 @@ func (r *Recovery) loadedSuccess(loaded httpmsg.Object) *Success {
 	return &Success{http.StatusOK, response}
 }
 
-// loadedFields are the response fields that loadTable and loadView also return.
-var loadedFields = []string{"metadata", "metadata-location", "config", "storage-credentials", "remote-signing-config", "read-restrictions"}
+const restrictionsField = "read-restrictions"
+
+var (
+	// callerFields are the fields of a load that depend on who is asking.
+	callerFields = []string{restrictionsField, "labels"}
+	// loadedFields are the response fields that loadTable and loadView also return.
+	loadedFields = append([]string{"metadata", "metadata-location", "config", "storage-credentials", "remote-signing-config"}, callerFields...)
+)
+
+// callerFieldsIn returns the callerFields that belong in response. Some servers also send them
+// where the spec has none, as after a commit.
+func (r *Recovery) callerFieldsIn(response httpmsg.Object) []string {
+	return slices.DeleteFunc(slices.Clone(callerFields), func(name string) bool { return response[name] == nil && !r.Rule.ReturnsMember(name) })
+}
 
 // copyLoadedFields overwrites the fields of response with those of a loaded table or view.
 func (r *Recovery) copyLoadedFields(response, loaded httpmsg.Object) {
+	personal := r.callerFieldsIn(response)
+	for _, name := range personal {
+		delete(response, name) // the load omits those that don't apply to its caller
+	}
 	for name, text := range loaded {
-		if r.Rule.ReturnsMember(name) || r.declaresSecretIn(name) {
+		if r.Rule.ReturnsMember(name) || r.declaresSecretIn(name) || slices.Contains(personal, name) {
 			response[name] = text
 		}
 	}

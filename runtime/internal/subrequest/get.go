@@ -2,6 +2,7 @@ package subrequest
 
 import (
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
@@ -16,6 +17,18 @@ const Timeout = 10 * time.Second
 
 // DelegationHeader asks a catalog for storage credentials.
 const DelegationHeader = "X-Iceberg-Access-Delegation"
+
+// NeedsDelegation reports whether a client relies on the catalog for access to storage. A client
+// that lists "none", even among other mechanisms, can work without that.
+func NeedsDelegation(header http.Header) bool {
+	offer := strings.Join(header.Values(DelegationHeader), ",")
+	for mechanism := range strings.SplitSeq(offer, ",") {
+		if strings.EqualFold(strings.TrimSpace(mechanism), "none") {
+			return false
+		}
+	}
+	return offer != ""
+}
 
 // Probe lists namespaces, which any authenticated caller is usually allowed to do.
 func (s *Sender) Probe() Response { return s.Get(iceberg.NamespacesPath) }

@@ -17,8 +17,8 @@ type ReplayFacts struct {
 	// HadSecrets is true if the first response contained storage credentials, which are never
 	// stored.
 	HadSecrets bool
-	// IsIncomplete is true for a successful Iceberg operation whose record lacks the body, or
-	// credentials that the client needs.
+	// IsIncomplete is true for a successful Iceberg operation whose record lacks the body,
+	// credentials that the client needs, or this caller's read restrictions and labels.
 	IsIncomplete bool
 
 	// IsOpaque is true for an operation outside the Iceberg spec.
@@ -90,7 +90,7 @@ const (
 // may be the only place that checks permissions. The first matching rule wins.
 //
 //	Replay              the stored status and body, with Idempotency-Replayed: true
-//	Rebuild             the same, with the current table or view and new credentials
+//	Rebuild             the same, with the table or view as the caller's own load returns it
 //	SucceedWithoutData  200 with the body {}, or 204 for a transaction
 //	Run                 the handler runs again, and the client gets its response
 //	Refuse              the status in the verdict
@@ -194,8 +194,8 @@ func OnReplay(f ReplayFacts) Verdict {
 // replay decides what to send to a caller that may see the response; reason says why it may.
 func (f ReplayFacts) replay(reason string) Verdict {
 	switch {
-	// The client can't use a table without its metadata or credentials, and the spec allows
-	// returning a newer state.
+	// The client can't use a table without its metadata, credentials and restrictions, and the spec
+	// allows returning a newer state.
 	case f.IsIncomplete && f.CanRebuild():
 		return Verdict{Action: Rebuild, Reason: reason}
 
