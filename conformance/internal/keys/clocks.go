@@ -82,7 +82,7 @@ func (r *caseRun) sendWithOldKey(lag time.Duration) (*firstAttempt, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.addsFiles = r.operation.StateUnknown
+	p.addsFiles = r.commitsToTables()
 	before := p.readState()
 	f := &firstAttempt{preparedRequest: p, key: newKeyAt(clock), started: time.Now()}
 	f.response = r.Send(p.request, rest.SendOptions{

@@ -98,13 +98,19 @@ func (r *caseRun) sendFirstAttempt(p *preparedRequest) (*firstAttempt, error) {
 	return f, cmp.Or(r.Err, p.checkWholeTransaction(before, f.after, f.response))
 }
 
+// commitsToTables reports whether the case tests an operation for which a client writes files
+// first. replaceView can end in "state unknown" too, but only the server writes a view's files.
+func (r *caseRun) commitsToTables() bool {
+	return r.operation != nil && r.operation.StateUnknown && r.operation.ID != "replaceView"
+}
+
 // rejectionHarm returns the harm of a 4xx for a request that was applied. For a commit, the client
 // would delete its files.
 func (r *caseRun) rejectionHarm(got rest.Response) runner.Harm {
 	if got.Err != nil {
 		return runner.RefusedRequest // without a response, the client keeps its files
 	}
-	if r.operation != nil && r.operation.StateUnknown && !r.usesAnyOperation {
+	if r.commitsToTables() && !r.usesAnyOperation {
 		return runner.LostData
 	}
 	return runner.WrongStatus
@@ -187,6 +193,10 @@ func (r *caseRun) checkEquivalent(f *firstAttempt, label string, got rest.Respon
 		}
 		return nil
 	}
+	if got.OK() && r.losesRestrictions(f, got) {
+		return runner.WrongData.Failf("%s got a table without the read restrictions of the first response", label).
+			Because(runner.ReplayDiffers).About(got).Wantf("the read-restrictions of the first response, or of a load")
+	}
 	if f.isOutdated { // the spec allows the body to show the newer state
 		if got.Status == f.response.Status {
 			return nil
@@ -230,15 +240,18 @@ func (f *firstAttempt) causeOfDifference(retry rest.Response) runner.Cause {
 // loadedFields lists, for each operation that returns a loaded object, the fields of that object.
 var loadedFields = map[string][]string{
 	"createNamespace": {"namespace", "properties"},
-	"createTable":     metadataFields,
-	"registerTable":   metadataFields,
+	"createTable":     tableFields,
+	"registerTable":   tableFields,
 	"updateTable":     metadataFields,
 	"createView":      metadataFields,
 	"registerView":    metadataFields,
 	"replaceView":     metadataFields,
 }
 
-var metadataFields = []string{"metadata-location", "metadata"}
+var (
+	metadataFields = []string{"metadata-location", "metadata"}
+	tableFields    = []string{"metadata-location", "metadata", "read-restrictions"}
+)
 
 // isReload reports whether a replay matches a fresh load of the object, which the spec allows in
 // place of the first response. The caller must already have ruled out a second effect.
@@ -487,7 +500,7 @@ func testConcurrent(r *caseRun, p *preparedRequest) error {
 
 // explainConflict explains why a 409 is dangerous for a commit. It returns "" for other responses.
 func (r *caseRun) explainConflict(got rest.Response) string {
-	if !r.operation.StateUnknown || got.Status != http.StatusConflict {
+	if !r.commitsToTables() || got.Status != http.StatusConflict {
 		return ""
 	}
 	return ". updateTable defines 409 as a failed commit, so clients delete the commit's files. " +

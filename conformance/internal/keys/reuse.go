@@ -30,7 +30,7 @@ func (r *caseRun) checkReuse(f *firstAttempt, other mutation, label string) erro
 	case !got.OK() && !r.Send(other.request, compareWithoutKey).OK():
 		return fmt.Errorf("%s failed, even without a key: %v", label, got)
 	default:
-		return runner.WrongStatus.Failf("%s got %v, but was neither executed nor rejected", label, got).Because(runner.UncheckedReuse).Wantf("4xx")
+		return runner.WrongStatus.Failf("%s got %v, but was not rejected and changed nothing", label, got).Because(runner.UncheckedReuse).Wantf("4xx")
 	}
 	if name := f.revealedField(got); name != "" {
 		return runner.Failf("%s was rejected, but the error reveals the %s from the first response", label, name).

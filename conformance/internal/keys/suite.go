@@ -82,6 +82,9 @@ func (s *Suite) newCase(operation string, d *definition) runner.Case {
 	if operation == "createView" {
 		c.Level = runner.Quality // the spec doesn't declare the header here, but clients send it
 	}
+	if IsScan(operation) && c.Level == runner.Must {
+		c.Level = runner.Should // the spec declares the header here, but promises keys only for mutations
+	}
 	return c
 }
 

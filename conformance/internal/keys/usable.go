@@ -11,8 +11,8 @@ import (
 	"github.com/onceberg/onceberg/internal/wire/secretname"
 )
 
-// This file checks the parts of a replay that rest.Difference ignores, but that a client needs in
-// order to keep working with the table.
+// This file checks the parts of a replay that a client needs in order to keep working with the
+// table, even if the rest may differ from the first response.
 
 func testReplayedETag(r *caseRun, f *firstAttempt) error {
 	want := f.response.Header.Get("ETag")
@@ -99,6 +99,30 @@ func hasStorageCredentials(got rest.Response) bool {
 		}
 	}
 	return false
+}
+
+// losesRestrictions reports whether a replay lacks a row filter or column masks that the first
+// response had, and that a load doesn't show to have been lifted.
+func (r *caseRun) losesRestrictions(f *firstAttempt, replay rest.Response) bool {
+	const field = "read-restrictions"
+	for name, first := range rest.AsObject(f.response.Value(field)) {
+		if f.subject == nil || !restricts(first) || restricts(replay.Value(field, name)) {
+			continue
+		}
+		if loaded := r.Get(f.subject.path()); loaded == nil || restricts(rest.AsObject(loaded[field])[name]) {
+			return true
+		}
+	}
+	return false
+}
+
+// restricts reports whether a row filter or a list of column masks hides anything.
+func restricts(value any) bool {
+	masks, isList := value.([]any)
+	if isList {
+		return len(masks) > 0
+	}
+	return value != nil && value != true && rest.AsObject(value)["type"] != "true"
 }
 
 // sendReplay retries an attempt. Unless the server replays it, the error skips the case in favor of

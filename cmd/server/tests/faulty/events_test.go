@@ -105,3 +105,30 @@ func TestEventFindings(t *testing.T) {
 		})
 	}
 }
+
+// After a commit, a replay may show the newer table, but not without its restrictions.
+func TestReplayAfterCommitKeepsRestrictions(t *testing.T) {
+	t.Parallel()
+	install := func(g *guard) http.Handler {
+		var committed sync.Map
+		keeps, loses := restrictReads(rowFilter, rowFilter, rowFilter)(g), restrictReads(rowFilter, "{}", rowFilter)(g)
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			namespace, table, _ := strings.Cut(r.URL.Path, "/tables")
+			if r.Method == http.MethodPost && table != "" {
+				committed.Store(namespace, true)
+			}
+			if _, isOutdated := committed.Load(namespace); isOutdated {
+				loses.ServeHTTP(w, r)
+				return
+			}
+			keeps.ServeHTTP(w, r)
+		})
+	}
+	report := runSuite(t, &Fault{install: install}, "createTable/replay", "createTable/later-commit")
+	if r := report.Result("createTable", "replay"); r.Status != conformance.Pass {
+		t.Errorf("replay is %s, want a pass: %s", r.Status, r.Finding)
+	}
+	if r := report.Result("createTable", "later-commit"); r.Status != conformance.Fail || r.Harm != conformance.WrongData {
+		t.Errorf("later-commit is %s with the harm %q, want a failure with wrong data: %s", r.Status, r.Harm, r.Finding)
+	}
+}

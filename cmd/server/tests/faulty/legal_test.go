@@ -79,6 +79,8 @@ func TestConformingServerVariants(t *testing.T) {
 			vendCredentials(`"config":{"s3.secret-access-key":"first"}`, `"storage-credentials":[{"prefix":"s3","config":{"s3.secret-access-key":"second"}}]`),
 			[]string{"createTable/vended-credentials"},
 		},
+		"restricts reads":        {restrictReads(rowFilter, rowFilter, rowFilter), casesOf(retryCases, "createTable")},
+		"lifts a restriction":    {restrictReads(rowFilter, "{}", "{}"), []string{"createTable/replay", "createTable/later-commit"}},
 		"rejects non-ASCII text": {addMiddleware(rejectNonASCII), casesOf([]string{"replay", "forms"}, "createNamespace", "replaceView")},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -94,6 +96,39 @@ func TestConformingServerVariants(t *testing.T) {
 			return changeConfig(func(config map[string]any) { config[lifetimeField] = "PT10S" })(g)
 		}}))
 	})
+}
+
+// Only the server writes a view's files, so a client has none to delete after a 409.
+func TestConflictLosesDataOnlyForTables(t *testing.T) {
+	t.Parallel()
+	busy := retryLater()
+	busy.status = http.StatusConflict
+	report := runSuite(t, &Fault{install: respondWhileRunning(busy)}, "updateTable/concurrent", "replaceView/concurrent")
+	if table := report.Result("updateTable", "concurrent"); table.Harm != conformance.LostData {
+		t.Errorf("updateTable is %s with the harm %q, want lost data", table.Status, table.Harm)
+	}
+	if view := report.Result("replaceView", "concurrent"); view.Status != conformance.Pass {
+		t.Errorf("replaceView is %s, want a pass: %s", view.Status, view.Finding)
+	}
+}
+
+// The spec promises keys only for mutations, and nothing shows whether a second plan was executed.
+func TestScansThatIgnoreKeysViolateNoMust(t *testing.T) {
+	t.Parallel()
+	install := changeGuard(func(g *guard) {
+		g.acceptsKey = func(r *http.Request) bool { return isMutation(r) && !strings.Contains(r.URL.Path+"/", "/plan/") }
+	})
+	report := runSuite(t, &Fault{install: install}, "planTableScan/*")
+	for _, r := range report.Results {
+		if r.Level == conformance.Must || strings.Contains(r.Finding, "neither executed") {
+			t.Errorf("%s is %s at level %s: %s", r.Case, r.Status, r.Level, r.Finding)
+		}
+	}
+	for id, level := range map[string]conformance.Level{"refusal": conformance.Should, "other-resource": conformance.Quality} {
+		if r := report.Result("planTableScan", id); r.Status != conformance.Fail || r.Level != level {
+			t.Errorf("%s is %s at level %s, want a failure at level %s", id, r.Status, r.Level, level)
+		}
+	}
 }
 
 // After a 4xx, the client would delete the files of the first attempt.

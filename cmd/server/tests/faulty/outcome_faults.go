@@ -156,6 +156,18 @@ var outcomeFaults = []Fault{
 		Operations: []string{"createTable/replay", "createTable/vended-credentials"},
 		install:    vendCredentials(`"config":{"s3.secret-access-key":"first"}`, `"config":{"s3.access-key-id":"id","token":"catalog"}`),
 	},
+	{
+		Name: "replays without the read restrictions", Fails: []string{"replay"},
+		Heading:    "replay differs",
+		Operations: []string{"createTable/replay", "updateTable/replay"}, Finding: "without the read restrictions",
+		install: restrictReads(rowFilter, "{}", rowFilter),
+	},
+	{
+		Name: "replays only some column masks", Fails: []string{"replay"},
+		Heading:    "replay differs",
+		Operations: []string{"createTable/replay"},
+		install:    restrictReads(columnMasks(1, 2), columnMasks(1), columnMasks(1, 2)),
+	},
 }
 
 // failAfterChange makes the first attempt of each keyed request return status after it is applied.
@@ -191,4 +203,36 @@ func vendCredentials(first, replay string) func(*guard) http.Handler {
 		}
 		a.send(w)
 	})
+}
+
+const rowFilter = `{"required-row-filter":false}`
+
+func columnMasks(fieldIDs ...int) string {
+	var masks []any
+	for _, id := range fieldIDs {
+		masks = append(masks, members{"action": "replace-with-null", "field-id": id})
+	}
+	return encode(members{"required-column-projections": masks})
+}
+
+// restrictReads returns an install function that adds read restrictions to a new table, to its
+// replay and to a loaded table.
+func restrictReads(first, replay, load string) func(*guard) http.Handler {
+	return func(g *guard) http.Handler {
+		changeReplay(func(a *response) { a.header.Set("Idempotency-Replayed", "true") })(g)
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			a := serve(g, r)
+			restrictions := first
+			if r.Method == http.MethodGet {
+				restrictions = load
+			} else if a.header.Get("Idempotency-Replayed") != "" {
+				restrictions = replay
+			}
+			isCommit := r.Method == http.MethodPost && !strings.HasSuffix(r.URL.Path, "/tables")
+			if !isCommit && bytes.Contains(a.body, []byte(`"table-uuid"`)) {
+				a.setBody(append([]byte(`{"read-restrictions":`+restrictions+","), a.body[1:]...))
+			}
+			a.send(w)
+		})
+	}
 }
