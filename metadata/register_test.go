@@ -16,22 +16,22 @@ import (
 )
 
 func ExampleRegister() {
-	metadata.Register(metadata.TableUpdate, "set-labels", func(update, table metadata.Fields) error {
-		if update["labels"] == nil {
-			return errors.New("missing field labels")
+	metadata.Register(metadata.TableUpdate, "set-owners", func(update, table metadata.Fields) error {
+		if update["owners"] == nil {
+			return errors.New("missing field owners")
 		}
-		table["labels"] = update["labels"]
+		table["owners"] = update["owners"]
 		return nil
 	})
 
 	table := must(metadata.CreateTable([]byte(`{"name": "events", `+schema+`}`), "s3://lake/events"))
-	commit := must(metadata.ParseCommit([]byte(`{"updates": [{"action": "set-labels", "labels": ["pii"]}]}`)))
+	commit := must(metadata.ParseCommit([]byte(`{"updates": [{"action": "set-owners", "owners": ["ann"]}]}`)))
 	table = must(commit.Apply(context.Background(), table))
 
-	var stored struct{ Labels []string }
+	var stored struct{ Owners []string }
 	err := json.Unmarshal(table.JSON(), &stored)
-	fmt.Println(stored.Labels, err)
-	// Output: [pii] <nil>
+	fmt.Println(stored.Owners, err)
+	// Output: [ann] <nil>
 }
 
 // misbehaviors are updates that must fail with an internal error that contains want.
