@@ -166,7 +166,7 @@ var outcomeFaults = []Fault{
 		Name: "replays only some column masks", Fails: []string{"replay"},
 		Heading:    "replay differs",
 		Operations: []string{"createTable/replay"},
-		install:    restrictReads(columnMasks(1, 2), columnMasks(1), columnMasks(1, 2)),
+		install:    restrictReads(twoMasks, oneMask, twoMasks),
 	},
 }
 
@@ -205,15 +205,12 @@ func vendCredentials(first, replay string) func(*guard) http.Handler {
 	})
 }
 
-const rowFilter = `{"required-row-filter":false}`
-
-func columnMasks(fieldIDs ...int) string {
-	var masks []any
-	for _, id := range fieldIDs {
-		masks = append(masks, members{"action": "replace-with-null", "field-id": id})
-	}
-	return encode(members{"required-column-projections": masks})
-}
+// Values of read-restrictions.
+const (
+	rowFilter = `{"required-row-filter":false}`
+	oneMask   = `{"required-column-projections":[{"action":"show-last-4","field-id":1}]}`
+	twoMasks  = `{"required-column-projections":[{"action":"show-last-4","field-id":1},{"action":"show-last-4","field-id":2}]}`
+)
 
 // restrictReads returns an install function that adds read restrictions to a new table, to its
 // replay and to a loaded table.
