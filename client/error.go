@@ -43,6 +43,9 @@ type Error struct {
 	// commit's files and must not retry with a new key. It is always true for a caller-supplied
 	// key, because an earlier request with that key may have been applied.
 	StateUnknown bool
+	// NotApplied is true if no attempt was applied, and nothing suggests an earlier request with the
+	// same key. It differs from !StateUnknown only for a caller-supplied key or without any attempt.
+	NotApplied bool
 	// Reason is the limit that prevented another attempt, or nil if Cause is not retryable.
 	Reason error
 	// Cause is the result of the last attempt: a *StatusError or a network error.
@@ -64,7 +67,7 @@ func (e *Error) Error() string {
 	default:
 		fmt.Fprintf(&text, " failed after %d attempts", e.Attempts)
 	}
-	if e.StateUnknown && e.Attempts == 0 {
+	if e.StateUnknown && (e.Attempts == 0 || e.NotApplied) {
 		text.WriteString(", but an earlier request may have been applied")
 	} else if e.StateUnknown {
 		text.WriteString(" and may have been applied")

@@ -260,8 +260,8 @@ func TestRetriesWhileFirstAttemptRuns(t *testing.T) {
 	}
 	for _, a := range reports[1:4] {
 		var s *client.StatusError
-		if !errors.As(a.Cause, &s) || s.Status != 409 || s.Type != runtime.TypeInProgress || a.Pause < time.Second {
-			t.Errorf("attempt = %+v, want a 409 in-progress response and a pause of at least 1s", a)
+		if !errors.As(a.Cause, &s) || s.Status != 503 || s.Type != runtime.TypeInProgress || a.Pause < time.Second {
+			t.Errorf("attempt = %+v, want a 503 in-progress response and a pause of at least 1s", a)
 		}
 	}
 }

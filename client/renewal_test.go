@@ -45,6 +45,29 @@ func TestRetryAfterTokenRefreshKeepsKey(t *testing.T) {
 	}
 }
 
+// PyIceberg after 0.12 sends its own key, and makes a new one after it has renewed its token.
+func TestRetryAfterTokenRefreshReplacesNewKey(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		transport := newTransportWith(t, resolveCommits, reply{err: io.EOF}, icebergError(401, "NotAuthorizedException"))
+		const first, second, third = "7fffffff-ffff-7000-8000-000000000001", "7fffffff-ffff-7000-8000-000000000002", "7fffffff-ffff-7000-8000-000000000003"
+		for _, c := range []struct {
+			given, sent string
+			status      int
+		}{{first, first, 401}, {second, first, 200}, {second, first, 200}, {third, third, 200}} {
+			request := newRequest(t, "DELETE", orders, "")
+			request.Header.Set("User-Agent", "pyiceberg/0.13.0 (cpython 3.14.8)")
+			request.Header.Set("Idempotency-Key", c.given)
+			transport.network.mutations = nil
+			status, _, err := transport.send(t, request)
+			if sent := transport.network.mutations[0].key; status != c.status || sent != c.sent {
+				t.Fatalf("%v: sent %s and got %d, %v", c, sent, status, err)
+			}
+			transport.network.replies = []reply{created}
+		}
+	})
+}
+
 // The machine sleeps past the key lifetime while the engine renews its token.
 func TestKeyExpiresDuringTokenRefresh(t *testing.T) {
 	t.Parallel()

@@ -186,7 +186,7 @@ func (l *retryLoop) newError(attempts int, reason, cause error) *Error {
 	mayHaveArrived := l.mayHaveApplied || l.hasCallerKey
 	return &Error{
 		Operation: l.op.ID, Key: l.key, Attempts: attempts, StateUnknown: isMutation && mayHaveArrived,
-		Reason: reason, Cause: cause,
+		NotApplied: attempts > 0 && !l.mayHaveApplied, Reason: reason, Cause: cause,
 	}
 }
 

@@ -32,7 +32,10 @@ func (l *retryLoop) engineRetryWindow(response *http.Response) time.Duration {
 
 // retryKeys lets an engine's own retry reuse the key of the original request. The zero value is
 // empty. It is safe for concurrent use.
-type retryKeys struct{ byDigest sync.Map }
+type retryKeys struct {
+	byDigest sync.Map
+	replaced sync.Map // from an engine's second key for a request to the call with its first
+}
 
 type keyedCall struct {
 	key     string
@@ -43,7 +46,7 @@ type keyedCall struct {
 // begin registers a keyed request. If it retries an earlier request with the same digest, it takes
 // over that request's key. The caller must call end with the result of engineRetryWindow.
 func (k *retryKeys) begin(l *retryLoop, digest string) (end func(window time.Duration)) {
-	if earlier := k.takeEnded(digest); earlier != nil {
+	if earlier := k.findEarlier(l, digest); earlier != nil {
 		l.key = earlier.key
 		l.expires = earlier.expires
 		l.unprotected = l.keyExpired(l.options.Clock.Now())
@@ -64,6 +67,20 @@ func (k *retryKeys) begin(l *retryLoop, digest string) (end func(window time.Dur
 			forget()
 		}
 	}
+}
+
+// findEarlier returns the call that l retries, or nil. If the engine has made a new key for the
+// retry, its further retries with that key belong to the same call.
+func (k *retryKeys) findEarlier(l *retryLoop, digest string) *keyedCall {
+	earlier := k.takeEnded(digest)
+	if first, ok := k.replaced.Load(l.key); ok {
+		return first.(*keyedCall)
+	}
+	if key := l.key; earlier != nil && l.hasCallerKey && key != earlier.key {
+		k.replaced.Store(key, earlier)
+		time.AfterFunc(l.expires.Sub(l.options.Clock.Now()), func() { k.replaced.Delete(key) })
+	}
+	return earlier
 }
 
 // takeEnded removes and returns the call with the given digest if it has ended, and returns nil

@@ -115,10 +115,10 @@ func (l *retryLoop) needsResolving() bool {
 	return mayBeHarmless && !l.keyed
 }
 
-// keepsKeyForRetry reports whether the engine may retry the request without a key, in which case
-// the Transport must give the retry this request's key.
+// keepsKeyForRetry reports whether the engine may retry the request without a key or with a new
+// one, in which case the Transport must give the retry this request's key.
 func (l *retryLoop) keepsKeyForRetry() bool {
-	return l.keyed && !l.hasCallerKey && iceberg.EngineOf(l.request.Header).RenewsToken()
+	return l.keyed && iceberg.EngineOf(l.request.Header).RenewsToken()
 }
 
 // configFor returns the server configuration that applies to a mutation. Its lifetime is 0 if the
@@ -173,10 +173,12 @@ func (t *Transport) sendAndResolve(l *retryLoop, config catalogConfig) (response
 
 // respondToEngine converts err into a response if that lets the engine continue safely.
 func (l *retryLoop) respondToEngine(err error, isProtected bool) (*http.Response, error) {
-	switch {
-	case l.forDuckDB:
-		return l.respondToDuckDB(err, isProtected)
-	case iceberg.EngineOf(l.request.Header).RenewsToken():
+	switch engine := iceberg.EngineOf(l.request.Header); {
+	case l.truncatedSuccess != nil:
+		return newResponse(l.request, http.StatusOK, l.truncatedSuccess), nil
+	case isProtected && engine.DeletesAfterExpiredToken():
+	case l.forDuckDB && !isProtected && !l.duckDBRetries():
+	case engine.RenewsToken():
 		return l.askForNewToken(err)
 	}
 	return nil, err

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/internal/database/rollback"
+	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/internal/wait"
 	"github.com/onceberg/onceberg/internal/wire/keytime"
 	"github.com/onceberg/onceberg/runtime/internal/binding"
@@ -97,7 +98,7 @@ func (k *keyedRequest) serveKeyed() error {
 	}
 
 	// DuckDB's commits get their key from the proxy, and may be resent without it.
-	if k.traits.IsCheckedCommit && recovery.ClientOf(k.r.Header).DeletesAfterAnyError {
+	if k.traits.IsCheckedCommit && iceberg.EngineOf(k.r.Header).IsDuckDB() {
 		defer k.progress.finally(k.startKeyedCommit())
 	}
 	return k.runOrAwaitDuplicate()
@@ -278,18 +279,16 @@ func (k *keyedRequest) keyReusedError() error {
 }
 
 // inProgressError returns the error to send while an earlier attempt is still running. By default,
-// commits get 503, which Iceberg clients retry. After a 409 they would delete the commit's files.
+// Iceberg's API gets 503, because its clients take a 409 for "already exists" or "commit failed".
 func (k *keyedRequest) inProgressError() error {
 	k.observe(EventInProgress)
-	client := recovery.ClientOf(k.r.Header)
-	status := k.inProgressStatus(client)
-	e := Errorf(status, TypeInProgress, "The first request with this %s is still in progress", k.state.op.KeyHeader)
+	e := Errorf(k.inProgressStatus(), TypeInProgress, "The first request with this %s is still in progress", k.state.op.KeyHeader)
 
 	// The retry should arrive before the key's lifetime ends. The key's age depends on the client's
 	// clock, so it may be wrong.
 	remaining := k.lifetime() - max(k.keyAge(), 0) - time.Second
 	pause := k.g.cfg.WaitTimeout
-	if client.HasFewRetries {
+	if recovery.ClientOf(k.r.Header).HasFewRetries {
 		// The retries must outlast a slow handler or a crashed node's lease.
 		pause = max(pause, min(k.keyAge(), k.key.Claim.Lease/2))
 	}
@@ -297,12 +296,13 @@ func (k *keyedRequest) inProgressError() error {
 	return withReason("in-progress", e)
 }
 
-func (k *keyedRequest) inProgressStatus(client recovery.Client) int {
+func (k *keyedRequest) inProgressStatus() int {
 	switch k.g.cfg.InProgressStatus {
 	case InProgress503:
 		return http.StatusServiceUnavailable
 	case InProgressAuto:
-		if k.state.op.StateUnknown || client.TakesConflictAsFinal {
+		isOtherAPI := k.state.op.CheckKey != nil // only other specs describe their keys
+		if k.state.op.StateUnknown || !isOtherAPI {
 			return http.StatusServiceUnavailable
 		}
 	}

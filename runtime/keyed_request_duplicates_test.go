@@ -75,7 +75,7 @@ func TestDuplicateOfRunningRequest(t *testing.T) {
 		retryAfter string
 	}{
 		{path: tablePath, status: 503, retryAfter: "2"},
-		{path: tablesPath, status: 409, retryAfter: "2"},
+		{path: tablesPath, status: 503, retryAfter: "2"},
 		{path: tablePath, setting: runtime.InProgressAuto, status: 503, retryAfter: "2"},
 		{path: tablePath, setting: runtime.InProgress409, status: 409, retryAfter: "2"},
 		{path: tablesPath, setting: runtime.InProgress503, status: 503, retryAfter: "2"},
@@ -253,7 +253,7 @@ func TestMaxWaitersLimitsWaitsForAnotherNode(t *testing.T) {
 		sleep(latency)
 
 		start := time.Now()
-		server.send(second).wantError(409, runtime.TypeInProgress)
+		server.send(second).wantError(503, runtime.TypeInProgress)
 		if got := time.Since(start); got != latency {
 			t.Errorf("retry took %s with the queue full, want %s for one store call", got, latency)
 		}

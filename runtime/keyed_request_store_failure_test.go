@@ -178,7 +178,7 @@ func TestLeaseIsRenewed(t *testing.T) {
 		<-started
 		for range 20 {
 			sleep(13 * time.Second)
-			server2.send(r).wantError(409, runtime.TypeInProgress)
+			server2.send(r).wantError(503, runtime.TypeInProgress)
 		}
 		release()
 		(<-first).want(200, "{}")

@@ -1,12 +1,20 @@
 package main
 
 import (
+	"context"
 	"io"
+	"net"
 	"net/http"
+	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/onceberg/onceberg/internal/testkit/pipenet"
 )
 
 // A catalog without keys declines every request for a while, as ours does when its database is down.
@@ -44,6 +52,38 @@ func TestCommitOutlastsOutage(t *testing.T) {
 					t.Errorf("%v after %d commits, want %v", got, len(keys), applied)
 				}
 			})
+		})
+	}
+}
+
+func TestEnginesOwnKeyAfterOutageBegins(t *testing.T) {
+	t.Parallel()
+	for first, want := range map[reply]int{withKeys: 503, lost: 502} { // the last response before the outage
+		synctest.Test(t, func(t *testing.T) {
+			catalog := &scriptedCatalog{config: withKeys, mutations: []reply{first}}
+			var isDown atomic.Bool
+			network := pipes
+			network.newBase = func() *http.Transport {
+				base := pipes.newBase()
+				base.DisableKeepAlives = true
+				base.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
+					if isDown.Load() {
+						return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
+					}
+					return pipenet.Dial(ctx, network, address)
+				}
+				return base
+			}
+			url := startProxyOn(t, network, catalog.start(t)) + "/v1/namespaces"
+			key := uuid.NewString()
+			send(t, "POST", url, "{}", "Idempotency-Key", key)
+			if isDown.Store(true); first != lost {
+				key = uuid.NewString()
+			}
+			got, _ := send(t, "POST", url, "{}", "Idempotency-Key", key)
+			if got.status != want || strings.Contains(got.body, "applied") != (first == lost) {
+				t.Errorf("after %v: got %v, want %d", first, got, want)
+			}
 		})
 	}
 }

@@ -207,12 +207,11 @@ func TestEngineQuirks(t *testing.T) {
 		"DeletesAfterExpiredToken": iceberg.Engine.DeletesAfterExpiredToken,
 		"DeletesAfterUnavailable":  iceberg.Engine.DeletesAfterUnavailable,
 		"ResendsAfterBadGateway":   iceberg.Engine.ResendsAfterBadGateway,
-		"TakesConflictAsFinal":     iceberg.Engine.TakesConflictAsFinal,
 		"HasFewRetries":            iceberg.Engine.HasFewRetries,
 		"EncodesSpaceAsPlus":       iceberg.Engine.EncodesSpaceAsPlus,
 	}
 	const (
-		java          = "DeletesAfterExpiredToken TakesConflictAsFinal HasFewRetries EncodesSpaceAsPlus"
+		java          = "DeletesAfterExpiredToken HasFewRetries EncodesSpaceAsPlus"
 		oldJava       = java + " DeletesAfterUnavailable"
 		resendingJava = oldJava + " ResendsAfterBadGateway"
 	)
@@ -229,10 +228,16 @@ func TestEngineQuirks(t *testing.T) {
 		{"Apache-HttpClient/5.1", "Apache Iceberg 0.14.1 (commit 0123456)", oldJava},
 		{"duckdb/v1.4.1(linux_amd64) cli", "", "DeletesAfterAnyError RepeatsWithoutKey RenewsToken"},
 		{"duckdb/v1.5.5(linux_amd64) python/3.11", "", "DeletesAfterAnyError RepeatsWithoutKey RenewsToken"},
-		{"duckdb/v1.50.0(linux_amd64)", "", "RepeatsWithoutKey RenewsToken"},
-		{"cpp-httplib DuckDB", "", "RepeatsWithoutKey RenewsToken"},
+		{"duckdb/v1.50.0(linux_amd64)", "", "RepeatsWithoutKey RenewsToken DeletesAfterExpiredToken"},
+		{"duckdb/v2.0.0(linux_amd64) python/3.14", "", "RepeatsWithoutKey RenewsToken DeletesAfterExpiredToken"},
+		{"cpp-httplib DuckDB", "", "RepeatsWithoutKey RenewsToken DeletesAfterExpiredToken"},
 		{"PyIceberg/0.12.0", "PyIceberg 0.12.0", "RenewsToken"},
-		{"Go-http-client/1.1", "", ""},
+		{"pyiceberg/0.13.0 (cpython 3.14.8)", "", "RenewsToken"},
+		{"gateway/1", "PyIceberg 0.13.0", "RenewsToken"},
+		{"Trino/490 iceberg-java/1.13.0 (jvm 25)", "", java},
+		{"app/1 duckdb/v1.5.6(linux_amd64)", "", "DeletesAfterAnyError RepeatsWithoutKey RenewsToken"},
+		{"duckdb-loader/1 iceberg-go/0.8.0 (go 1.27; duckdb 1.5)", "0.14.1", "DeletesAfterExpiredToken"},
+		{"Go-http-client/1.1", "", "DeletesAfterExpiredToken"},
 	} {
 		engine := iceberg.EngineOf(http.Header{"User-Agent": {c.userAgent}, "X-Client-Version": {c.clientVersion}})
 		for name, has := range habits {

@@ -18,9 +18,12 @@ const maxErrorSize = 64 << 10
 
 // writeFailure responds to a request that got no final response from the catalog.
 func (p *Handler) writeFailure(w http.ResponseWriter, r *http.Request, err error) {
+	failure, isFromRetries := errors.AsType[*client.Error](err)
+	if isFromRetries && failure.NotApplied { // an engine with its own key knows what it sent before
+		failure.StateUnknown = false
+	}
 	p.log.Warn("request failed", "method", r.Method, "path", r.URL.EscapedPath(), "error", err)
 	message := "onceberg proxy: " + strings.TrimPrefix(err.Error(), "client: ")
-	failure, isFromRetries := errors.AsType[*client.Error](err)
 	switch {
 	case !isFromRetries:
 		writeError(w, r, unknownOutcomeStatus(r, &client.Error{Cause: err}), "ServiceFailureException", message)

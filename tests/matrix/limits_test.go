@@ -309,14 +309,6 @@ var limits = []*limit{
 		},
 	},
 	{
-		reason:  "no load shows that a registered action is in effect, so the guard can't report the success that would stop DuckDB from deleting its files",
-		harm:    filesLost,
-		witness: "echo4/authorize/router-gzip/registered-append/duckdb/502-after/nothing",
-		covers: func(c cell) bool {
-			return c.op.name == "registered-append" && c.engine == duckDB && !c.entry.isProxy && !c.seesSuccess()
-		},
-	},
-	{
 		reason: "a gateway repeats an applied commit with a registered step; PyIceberg would recover from its rejection, but gets an unknown state",
 		harm:   blocked, mayExceedControl: true,
 		witness: "echo5/hooks/pre-stock/registered-append/pyiceberg/gateway-repeats-after/token-expires",

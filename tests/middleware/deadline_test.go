@@ -85,7 +85,7 @@ func TestSlowHandlerKeepsItsKey(t *testing.T) {
 			first, second := newNode(mode), newNode(runtime.ModeTwoPhase)
 			go send(first, purge, key)
 			<-time.After(90 * time.Second)
-			wantError(t, send(second, purge, key), 409, runtime.TypeInProgress)
+			wantError(t, send(second, purge, key), 503, runtime.TypeInProgress)
 			<-time.After(20 * time.Second)
 			if wantResponse(t, send(second, purge, key), 204, "", true); runs.Load() != 1 {
 				t.Errorf("%s: %d purges, want 1", mode, runs.Load())

@@ -185,8 +185,9 @@ func repeatWithoutKey(d *deployment) {
 
 func repeatWithExpiredToken(d *deployment) {
 	d.commit(0, "", firstAppend, http.StatusOK)
-	for node := range d.nodes {
-		d.commitAs("expired", node, "", firstAppend, http.StatusUnauthorized)
+	// Only the first node remembers the commit, whose files an unknown client may delete after a 401.
+	for node, status := range []int{http.StatusInternalServerError, http.StatusUnauthorized} {
+		d.commitAs("expired", node, "", firstAppend, status)
 		d.commit(node, "", firstAppend, http.StatusOK)
 	}
 }

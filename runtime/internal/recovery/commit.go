@@ -87,6 +87,11 @@ func (r *Recovery) searchCommit(a Attempt) (verdict.Search, httpmsg.Object) {
 	}
 	others := r.Commits.others(r.Commit)
 	presence := state.presence()
+	// DuckDB never sends the same snapshot with different updates, so that snapshot is proof enough,
+	// even if an update is unknown or was overwritten. Package client has the same rule.
+	if r.engine().DeletesAfterAnyError() && state.ReachedMain() {
+		presence = verdict.InEffect
+	}
 	// In format version 1, an expired parent snapshot looks like a lagging read. Lag doesn't matter
 	// if the handler has searched the history of the table that it locked.
 	handlerSearched := a.IsMarkedNotApplied && a.Logs != nil

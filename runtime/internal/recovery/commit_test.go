@@ -197,6 +197,7 @@ func TestNodeRemembersRejectedCallersCommit(t *testing.T) {
 		commits.Start(id)
 		time.AfterFunc(time.Second, func() { commits.Finish(id, success) })
 		equal(t, "for DuckDB, which needs the result", refuse(table, duckDB), success)
+		equal(t, "for DuckDB 2.0", refuse(table, "duckdb/v2.0.0(linux_amd64)"), success)
 	})
 }
 

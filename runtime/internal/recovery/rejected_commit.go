@@ -30,8 +30,9 @@ type RefusedCommit struct {
 // read the request body, and may wait for a running attempt until ctx is done.
 func (c *RecentCommits) AfterRefusal(ctx context.Context, rejected RefusedCommit) CommitHistory {
 	engine := iceberg.EngineOf(rejected.HTTP.Header)
-	wantsSuccess := rejected.Status == http.StatusForbidden && engine.DeletesAfterAnyError()
-	isFinalWithoutKey := !rejected.HasKey && isFinalRejection(rejected.Status, engine)
+	isFinal := isFinalRejection(rejected.Status, engine)
+	wantsSuccess := isFinal && engine.IsDuckDB() // it needs no body, and never resends after "state unknown"
+	isFinalWithoutKey := isFinal && !rejected.HasKey
 	if !wantsSuccess && !isFinalWithoutKey {
 		return CommitHistory{}
 	}
@@ -42,7 +43,7 @@ func (c *RecentCommits) AfterRefusal(ctx context.Context, rejected RefusedCommit
 // isFinalRejection reports whether engine abandons a commit after status.
 func isFinalRejection(status int, engine iceberg.Engine) bool {
 	if slices.Contains([]int{http.StatusUnauthorized, httpmsg.StatusAuthenticationTimeout}, status) {
-		return engine.DeletesAfterExpiredToken() // unlike DuckDB and PyIceberg, Java doesn't refresh
+		return engine.DeletesAfterExpiredToken()
 	}
 	return status == http.StatusForbidden
 }

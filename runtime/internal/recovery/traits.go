@@ -57,8 +57,6 @@ func isCheckedCommit(rule *iceberg.Rule, position entry.Position) bool {
 // Client describes the engine behavior that the protocol adapts to. The zero value describes an
 // unknown client.
 type Client struct {
-	// TakesConflictAsFinal is true if the client does not retry after a 409.
-	TakesConflictAsFinal bool
 	// HasFewRetries is true if short delays would exhaust the client's retries.
 	HasFewRetries bool
 	// DeletesAfterAnyError is true if the client deletes its files even after an unknown outcome.
@@ -69,7 +67,6 @@ type Client struct {
 func ClientOf(header http.Header) Client {
 	engine := iceberg.EngineOf(header)
 	return Client{
-		TakesConflictAsFinal: engine.TakesConflictAsFinal(),
 		HasFewRetries:        engine.HasFewRetries(),
 		DeletesAfterAnyError: engine.DeletesAfterAnyError(),
 	}

@@ -20,8 +20,8 @@ type CommitFacts struct {
 	// DeletesAfterAnyError is true for DuckDB 1.4 and 1.5, which keep their files only after a
 	// success.
 	DeletesAfterAnyError bool
-	// DeletesAfterExpiredToken is true for Iceberg's Java client, which deletes its files after a
-	// 401.
+	// DeletesAfterExpiredToken is true if a 401 may make the client delete files that it would keep
+	// after "state unknown".
 	DeletesAfterExpiredToken bool
 
 	// Search loads the commit's tables and looks for the commit in them.
@@ -108,8 +108,7 @@ func AfterCommit(f CommitFacts) Verdict {
 	case is2xx(f.Status):
 		return Verdict{Action: Keep, Reason: "handler-succeeded"}
 
-	// DuckDB and PyIceberg need the 401 to refresh their token. They keep the files and resend the
-	// commit.
+	// DuckDB 1.5 and PyIceberg need the 401 to refresh their token and resend the commit.
 	case isUnauthenticated && !f.HasKey && !f.DeletesAfterExpiredToken:
 		return Verdict{Action: Keep, Reason: "token-renewal"}
 	}

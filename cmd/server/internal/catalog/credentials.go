@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"context"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/internal/catalog/entry"
 	"github.com/onceberg/onceberg/cmd/server/internal/catalog/planning"
 	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/internal/metadata/tables"
 	"github.com/onceberg/onceberg/runtime"
 )
@@ -68,8 +70,19 @@ func (c *Catalog) wantsCredentials(delegation []generated.DataAccess) bool {
 	})
 }
 
+// clientOf identifies the library that sent the request.
 func clientOf(ctx context.Context) planning.Client {
-	return planning.ClientOf(runtime.RequestHeader(ctx, "User-Agent"), runtime.RequestHeader(ctx, "X-Client-Version"))
+	userAgent := runtime.RequestHeader(ctx, "User-Agent")
+	engine := iceberg.EngineOf(http.Header{"User-Agent": {userAgent}, "X-Client-Version": {runtime.RequestHeader(ctx, "X-Client-Version")}})
+	switch {
+	case engine.IsPyIceberg():
+		return planning.PyIceberg
+	case engine.IsJava(), strings.HasPrefix(userAgent, "Apache-HttpClient/"):
+		return planning.Java
+	case engine.IsDuckDB():
+		return planning.DuckDB
+	}
+	return planning.OtherClient
 }
 
 // issueCredentials calls OfferCredentials for an existing table.

@@ -30,6 +30,9 @@ func (n *Node) authenticate(op *runtime.Operation) echo.MiddlewareFunc {
 				}
 				// Let the guard choose the response, because this may be a retry whose token
 				// expired after the first attempt.
+				if n.guard.ConfirmCommit(c.Response(), c.Request(), op, err) {
+					return nil
+				}
 				return n.guard.Refuse(c.Request(), op, err)
 			}
 			return nil

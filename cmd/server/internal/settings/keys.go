@@ -301,8 +301,7 @@ func (s *Settings) idempotencyKeys() []Key {
 		{
 			"idempotency.in-progress-status", string(runtime.InProgressAuto),
 			choiceValue{&i.InProgressStatus, toStrings(runtime.InProgressAuto, runtime.InProgress409, runtime.InProgress503)},
-			"status returned to a retry while the first attempt is running; " +
-				"auto is 503 for commits and all requests from Iceberg's Java client, and 409 otherwise",
+			"status returned to a retry while the first attempt is running; auto is 503",
 		},
 		{
 			"idempotency.stale-key", string(runtime.StaleKeyExecute),

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"math"
 	"slices"
-	"strings"
 
 	"github.com/apache/iceberg-go"
 )
@@ -21,20 +20,6 @@ const (
 	PyIceberg
 	DuckDB
 )
-
-// ClientOf identifies the library from the User-Agent and X-Client-Version headers. Either is
-// enough, because engines and gateways replace User-Agent.
-func ClientOf(userAgent, clientVersion string) Client {
-	switch {
-	case strings.HasPrefix(userAgent, "PyIceberg/"), strings.HasPrefix(clientVersion, "PyIceberg"):
-		return PyIceberg
-	case strings.HasPrefix(userAgent, "Apache-HttpClient/"), strings.HasPrefix(clientVersion, "Apache Iceberg"):
-		return Java
-	case strings.Contains(strings.ToLower(userAgent), "duckdb"):
-		return DuckDB
-	}
-	return OtherClient
-}
 
 // mayRewrite reports whether the client may replace the planned files with the rows it reads, as in
 // a compaction or a copy-on-write DELETE. It then also needs the rows that don't match the filter,
