@@ -173,15 +173,16 @@ func (t *Transport) sendAndResolve(l *retryLoop, config catalogConfig) (response
 
 // respondToEngine converts err into a response if that lets the engine continue safely.
 func (l *retryLoop) respondToEngine(err error, isProtected bool) (*http.Response, error) {
-	switch engine := iceberg.EngineOf(l.request.Header); {
-	case l.truncatedSuccess != nil:
+	if l.truncatedSuccess != nil {
 		return newResponse(l.request, http.StatusOK, l.truncatedSuccess), nil
-	case isProtected && engine.DeletesAfterExpiredToken():
-	case l.forDuckDB && !isProtected && !l.duckDBRetries():
-	case engine.RenewsToken():
-		return l.askForNewToken(err)
 	}
-	return nil, err
+	engine := iceberg.EngineOf(l.request.Header)
+	mayLoseFiles := isProtected && engine.DeletesAfterExpiredToken()
+	wouldNotResend := l.forDuckDB && !isProtected && !l.duckDBRetries()
+	if !engine.RenewsToken() || mayLoseFiles || wouldNotResend {
+		return nil, err
+	}
+	return l.askForNewToken(err)
 }
 
 // readBuffered returns up to limit bytes of a body prepared by bufferBody.

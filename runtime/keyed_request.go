@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/internal/database/rollback"
-	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/internal/wait"
 	"github.com/onceberg/onceberg/internal/wire/keytime"
 	"github.com/onceberg/onceberg/runtime/internal/binding"
@@ -98,7 +97,7 @@ func (k *keyedRequest) serveKeyed() error {
 	}
 
 	// DuckDB's commits get their key from the proxy, and may be resent without it.
-	if k.traits.IsCheckedCommit && iceberg.EngineOf(k.r.Header).IsDuckDB() {
+	if k.traits.IsCheckedCommit && recovery.ClientOf(k.r.Header).AcceptsBareSuccess {
 		defer k.progress.finally(k.startKeyedCommit())
 	}
 	return k.runOrAwaitDuplicate()

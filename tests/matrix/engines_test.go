@@ -12,6 +12,7 @@ import (
 // engine models a client's behavior. The tests in cmd/server/tests/interop run the real clients.
 type engine struct {
 	name      string
+	library   string // the name in operation.notIn, if it differs
 	header    http.Header
 	timeout   time.Duration
 	sendsKeys bool // if the server advertises them

@@ -20,7 +20,7 @@ var (
 	runAll         = flag.Bool("all", false, "run every cell")
 	scale          = flag.Float64("scale", 1, "run this many times the cells of the default selection")
 	onlyCells      = flag.String("cells", "", "run the cells whose names match this regular `expression`")
-	onlyParts      = flag.String("parts", "", "run only these `parts`, separated by commas: base, transaction, purge, missing, mount, routes, rollout, distance, quiet, old-java, registered")
+	onlyParts      = flag.String("parts", "", "run only these `parts`, separated by commas: base, transaction, purge, missing, mount, routes, rollout, distance, quiet, old-java, registered, new-clients")
 	showSteps      = flag.Bool("steps", false, "print the requests of each cell and of its control")
 	listCells      = flag.Bool("each", false, "print each cell that fails or has a limit")
 	transcriptFile = flag.String("transcript", "", "write the responses and the counts of each cell to this `file`")

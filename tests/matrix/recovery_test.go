@@ -52,7 +52,7 @@ func findCell(t *testing.T, name string) cell {
 	allFaults := slices.Concat(faults, transactionFaults, slowFailures, []*fault{disconnectInLogin})
 	s := find(setups, func(s *setup) bool { return s.name == parts[1] })
 	op := find(slices.Concat([]*operation{purge, dropMissing}, operations, registeredOperations), func(op *operation) bool { return op.name == parts[3] })
-	client := find(slices.Concat(engines, oldJavaEngines, []*engine{goProgram}), func(e *engine) bool { return e.name == parts[4] })
+	client := find(slices.Concat(engines, oldJavaEngines, newClients, []*engine{goProgram}), func(e *engine) bool { return e.name == parts[4] })
 	injected := find(allFaults, func(f *fault) bool { return f.name == parts[5] })
 	ev := find(append([]*event{nameTaken}, events...), func(e *event) bool { return e.name == parts[6] })
 	switch {

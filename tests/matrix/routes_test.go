@@ -10,7 +10,7 @@ import (
 )
 
 // routesEntries is wired like cmd/server: all hooks, no outer layer, and an authentication that
-// calls Guard.Refuse. The guard cannot load tables in this position.
+// calls Guard.ConfirmCommit and Guard.Refuse. The guard cannot load tables in this position.
 var routesEntries = []*entry{{
 	name: "routes", server: onOwnRoutes, control: onEcho4(plain), needsHooks: true,
 	backends: []backend{{name: "router-bare", auth: onRouter}},
@@ -37,7 +37,9 @@ func (n *node) withRefuse(route codec.Route) http.HandlerFunc {
 		token := r.Header.Get("Authorization")
 		if rejection := n.world.Load().authenticate(n, r.Method, token); rejection.status != 0 {
 			err := runtime.Errorf(rejection.status, rejection.errorType, catalogErrorMessage)
-			runtime.WriteError(w, r, n.guard.Refuse(r, route.Operation, err))
+			if !n.guard.ConfirmCommit(w, r, route.Operation, err) {
+				runtime.WriteError(w, r, n.guard.Refuse(r, route.Operation, err))
+			}
 			return
 		}
 		route.Handler.ServeHTTP(w, r.WithContext(runtime.WithPrincipal(r.Context(), principalOf(token))))

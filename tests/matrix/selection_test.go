@@ -1,6 +1,7 @@
 package matrix
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"regexp"
 	"slices"
@@ -69,6 +70,9 @@ var families = []family{
 	{registeredPart, wrappingEntries, registeredScenarios, 0.5},
 	{registeredPart, proxyEntries, registeredScenarios, 0.25},
 	{registeredPart, clientEntries, registeredScenarios, 0.5},
+	{newClientsPart, wrappingEntries, newClientScenarios, 0.25},
+	{newClientsPart, proxyEntries, newClientScenarios, 0.25},
+	{newClientsPart, routesEntries, newClientCommits, 1},
 }
 
 func where[T any](items []T, matches func(T) bool) []T {
@@ -203,7 +207,7 @@ func (e *entry) combineFor(clients []*engine, operations []*operation, faults []
 	for _, op := range operations {
 		for _, client := range clients {
 			for _, f := range faults {
-				if strings.Contains(op.notIn, client.name) || f.only != nil && !f.only(op) {
+				if oneOf(cmp.Or(client.library, client.name), op.notIn) || f.only != nil && !f.only(op) {
 					continue
 				}
 				for _, ev := range events {

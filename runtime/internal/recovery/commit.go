@@ -29,6 +29,7 @@ func (r *Recovery) CheckCommit(a Attempt, isFirst bool) Decision {
 		MarkedNotApplied:         a.IsMarkedNotApplied,
 		HasKey:                   r.HasKey,
 		IsFirst:                  isFirst,
+		AcceptsBareSuccess:       r.engine().AcceptsBareSuccess(),
 		DeletesAfterAnyError:     r.engine().DeletesAfterAnyError(),
 		DeletesAfterExpiredToken: r.engine().DeletesAfterExpiredToken(),
 		Search: func() (found verdict.Search) {

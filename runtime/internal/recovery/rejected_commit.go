@@ -31,7 +31,7 @@ type RefusedCommit struct {
 func (c *RecentCommits) AfterRefusal(ctx context.Context, rejected RefusedCommit) CommitHistory {
 	engine := iceberg.EngineOf(rejected.HTTP.Header)
 	isFinal := isFinalRejection(rejected.Status, engine)
-	wantsSuccess := isFinal && engine.IsDuckDB() // it needs no body, and never resends after "state unknown"
+	wantsSuccess := isFinal && engine.AcceptsBareSuccess()
 	isFinalWithoutKey := isFinal && !rejected.HasKey
 	if !wantsSuccess && !isFinalWithoutKey {
 		return CommitHistory{}
@@ -40,12 +40,12 @@ func (c *RecentCommits) AfterRefusal(ctx context.Context, rejected RefusedCommit
 	return CommitHistory{Succeeded: wantsSuccess && earlier.Succeeded, MayBeApplied: !rejected.HasKey && earlier.MayBeApplied}
 }
 
-// isFinalRejection reports whether engine abandons a commit after status.
+// isFinalRejection reports whether engine may abandon a commit and delete its files after status.
 func isFinalRejection(status int, engine iceberg.Engine) bool {
 	if slices.Contains([]int{http.StatusUnauthorized, httpmsg.StatusAuthenticationTimeout}, status) {
 		return engine.DeletesAfterExpiredToken()
 	}
-	return status == http.StatusForbidden
+	return httpmsg.IsClientError(status)
 }
 
 // earlierAttempts returns what this node knows about the commit in a rejected request. Only the
@@ -89,7 +89,7 @@ func (r *Recovery) searchForRejectedCaller() verdict.Search {
 	if !mayHaveRandomIDs(r.HTTP.Header, r.Body) {
 		return verdict.Search{Presence: verdict.Unrecognizable}
 	}
-	if r.engine().DeletesAfterAnyError() {
+	if r.engine().AcceptsBareSuccess() {
 		r.Commits.Await(r.HTTP.Context(), r.Commit)
 	}
 	others := r.Commits.others(r.Commit)

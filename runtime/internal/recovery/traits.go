@@ -59,6 +59,8 @@ func isCheckedCommit(rule *iceberg.Rule, position entry.Position) bool {
 type Client struct {
 	// HasFewRetries is true if short delays would exhaust the client's retries.
 	HasFewRetries bool
+	// AcceptsBareSuccess is true if the client needs no table in a commit's successful response.
+	AcceptsBareSuccess bool
 	// DeletesAfterAnyError is true if the client deletes its files even after an unknown outcome.
 	DeletesAfterAnyError bool
 }
@@ -68,6 +70,7 @@ func ClientOf(header http.Header) Client {
 	engine := iceberg.EngineOf(header)
 	return Client{
 		HasFewRetries:        engine.HasFewRetries(),
+		AcceptsBareSuccess:   engine.AcceptsBareSuccess(),
 		DeletesAfterAnyError: engine.DeletesAfterAnyError(),
 	}
 }

@@ -17,6 +17,8 @@ type CommitFacts struct {
 	// result of AfterCommit.
 	IsFirst bool
 
+	// AcceptsBareSuccess is true for DuckDB, which needs no table in a successful response.
+	AcceptsBareSuccess bool
 	// DeletesAfterAnyError is true for DuckDB 1.4 and 1.5, which keep their files only after a
 	// success.
 	DeletesAfterAnyError bool
@@ -133,10 +135,10 @@ func AfterCommit(f CommitFacts) Verdict {
 	case s.Presence == InEffect:
 		return Verdict{Action: Succeed, Reason: "commit-in-effect"}
 
-	// This node saw the commit succeed, and any error would make the client delete live files. The
-	// response omits the table, because the read may be stale or the name may now belong to a
-	// different table.
-	case f.DeletesAfterAnyError && s.OtherSucceeded && !isOtherRuledOut:
+	// This node saw the commit succeed, and an error would be a false failure at best. The response
+	// omits the table, because the read may be stale or the name may now belong to a different
+	// table.
+	case f.AcceptsBareSuccess && s.OtherSucceeded && !isOtherRuledOut:
 		return Verdict{Action: SucceedWithoutData, Reason: "success-remembered"}
 
 	// The client would treat an empty 200 as a success, which the tables don't confirm.

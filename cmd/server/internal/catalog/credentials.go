@@ -72,12 +72,14 @@ func (c *Catalog) wantsCredentials(delegation []generated.DataAccess) bool {
 
 // clientOf identifies the library that sent the request.
 func clientOf(ctx context.Context) planning.Client {
-	userAgent := runtime.RequestHeader(ctx, "User-Agent")
-	engine := iceberg.EngineOf(http.Header{"User-Agent": {userAgent}, "X-Client-Version": {runtime.RequestHeader(ctx, "X-Client-Version")}})
+	engine := iceberg.EngineOf(http.Header{
+		"User-Agent":       {runtime.RequestHeader(ctx, "User-Agent")},
+		"X-Client-Version": {runtime.RequestHeader(ctx, "X-Client-Version")},
+	})
 	switch {
 	case engine.IsPyIceberg():
 		return planning.PyIceberg
-	case engine.IsJava(), strings.HasPrefix(userAgent, "Apache-HttpClient/"):
+	case engine.MayBeJava():
 		return planning.Java
 	case engine.IsDuckDB():
 		return planning.DuckDB
