@@ -52,17 +52,20 @@ func TestReplayHasItsCallersRestrictionsAndLabels(t *testing.T) {
 		written, loaded        string
 		keepsResponse          bool // otherwise the replay must be like the load
 	}{
-		"only the reader is restricted":   {written: tableFields, loaded: tableFields + bobsFilter},
-		"only the creator is restricted":  {written: tableFields + annsFilter, loaded: tableFields},
-		"both have their own":             {written: annsLabels + tableFields + annsFilter, loaded: bobsLabels + tableFields + bobsFilter},
-		"only the creator sees labels":    {written: annsLabels + tableFields, loaded: tableFields},
-		"only the reader sees labels":     {written: tableFields, loaded: bobsLabels + tableFields},
-		"both are restricted alike":       {written: tableFields + bobsFilter, loaded: tableFields + bobsFilter, keepsResponse: true},
-		"a registration":                  {path: namespace + "/register", written: tableFields, loaded: tableFields + bobsFilter},
-		"a view":                          {path: namespace + "/views", written: annsLabels + tableFields, loaded: bobsLabels + tableFields},
-		"a replaced view":                 {path: namespace + "/views/v", written: annsLabels + tableFields, loaded: tableFields},
-		"a commit that returns labels":    {path: namespace + "/tables/t", written: annsLabels + tableFields, loaded: bobsLabels + tableFields},
-		"a commit that returns neither":   {path: namespace + "/tables/t", written: tableFields, loaded: tableFields + bobsFilter, keepsResponse: true},
+		"only the reader is restricted":  {written: tableFields, loaded: tableFields + bobsFilter},
+		"only the creator is restricted": {written: tableFields + annsFilter, loaded: tableFields},
+		"both have their own":            {written: annsLabels + tableFields + annsFilter, loaded: bobsLabels + tableFields + bobsFilter},
+		"only the creator sees labels":   {written: annsLabels + tableFields, loaded: tableFields},
+		"only the reader sees labels":    {written: tableFields, loaded: bobsLabels + tableFields},
+		"both are restricted alike":      {written: tableFields + bobsFilter, loaded: tableFields + bobsFilter, keepsResponse: true},
+		"a registration":                 {path: namespace + "/register", written: tableFields, loaded: tableFields + bobsFilter},
+		"a view":                         {path: namespace + "/views", written: annsLabels + tableFields, loaded: bobsLabels + tableFields},
+		"a replaced view":                {path: namespace + "/views/v", written: annsLabels + tableFields, loaded: tableFields},
+		"a commit that returns labels":   {path: namespace + "/tables/t", written: annsLabels + tableFields, loaded: bobsLabels + tableFields},
+		"a commit that returns neither":  {path: namespace + "/tables/t", written: tableFields, loaded: tableFields + bobsFilter},
+		"the writer's own commit": {
+			path: namespace + "/tables/t", user: "ann", written: tableFields, loaded: tableFields + annsFilter, keepsResponse: true,
+		},
 		"the creator is restricted since": {user: "ann", written: tableFields, loaded: tableFields + annsFilter},
 		"the creator's load has labels":   {user: "ann", written: tableFields, loaded: annsLabels + tableFields, keepsResponse: true},
 		"remote signing": {
@@ -95,6 +98,51 @@ func TestReplayHasItsCallersRestrictionsAndLabels(t *testing.T) {
 					t.Errorf("the replay has the headers %v, want an ETag only with the first response's body", got.Header())
 				}
 			})
+		})
+	}
+}
+
+func TestTableWithoutUUIDIsWithheldFromRestrictedReader(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const fields = `"metadata":{"format-version":1},"metadata-location":"s3://w/1"`
+		server := serveAndLoad(t, fields, fields+bobsFilter, "", func(*runtime.Config) {})
+		r := request{key: newKey(), header: http.Header{"Authorization": {"Bearer ann"}}}
+		server.send(r)
+		r.header.Set("Authorization", "Bearer bob")
+		server.send(r).wantError(500, runtime.TypeStateUnknown)
+	})
+}
+
+func TestLargeCommitIsReplayedWithItsLabels(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const fields = annsLabels + tableFields + annsFilter
+		server := serveAndLoad(t, fields, fields, "", func(cfg *runtime.Config) { cfg.MaxStoredMetadata = 10 })
+		r := request{path: tablePath, key: newKey()}
+		server.send(r)
+		server.send(r).wantReplay(200, "{"+fields+"}")
+		if stored := server.record(r.key).Outcome.Payload; len(stored) > 0 {
+			t.Errorf("the record holds %s, want no body", stored)
+		}
+	})
+}
+
+// The first response had no credentials, so its replay needs none.
+func TestReplaySurvivesLoadThatRejectsDelegation(t *testing.T) {
+	t.Parallel()
+	for _, status := range []int{400, 403, 503} {
+		synctest.Test(t, func(t *testing.T) {
+			server := guarded(t, func(*runtime.Config) {}, func(w http.ResponseWriter, r *http.Request) error {
+				if r.Method == http.MethodGet && r.Header.Get("X-Iceberg-Access-Delegation") != "" {
+					return respondWith(status, "{}")(w, r)
+				}
+				return respondWith(200, "{"+tableFields+"}")(w, r)
+			}, runtime.IcebergOperations()...)
+			server.http = runtime.Protect(server.http, server.guard)
+			r := request{key: newKey(), header: http.Header{"Authorization": {"Bearer ann"}, "X-Iceberg-Access-Delegation": {"vended-credentials"}}}
+			server.send(r)
+			server.send(r).wantReplay(200, "{"+tableFields+"}")
 		})
 	}
 }

@@ -82,6 +82,7 @@ func (s *server) loadTable(ctx context.Context, in catalog.LoadTableInput) (*cat
 	}
 	return result, nil
 }
+
 func (s *server) listTables(ctx context.Context, in catalog.ListTablesInput) (*catalog.ListTablesResponse, error) {
 	return s.list(ctx, kindTable, joined(in.NamespaceLevels()), in.PageToken, in.PageSize)
 }

@@ -174,9 +174,7 @@ func (d *Diff) addChanges(place, keyword string, old, new *document.Node) {
 	switch {
 	case oldText == newText:
 	case haveSameKind && old.Kind <= document.Array: // two objects or two arrays
-		if a, b := spelling.WithNullable(old), spelling.WithNullable(new); a != nil && b != nil {
-			old, new = a, b
-		}
+		old, new = spelling.UnifyNull(old, new)
 		old, new = constAsEnum(old, new), constAsEnum(new, old)
 		before := children(place, keyword, old)
 		after := children(place, keyword, new)

@@ -346,6 +346,7 @@ func TestCompareIgnoresSpellingOfNull(t *testing.T) {
 		{"type: array, items: {type: string}, nullable: true", "type: [array, 'null'], items: {type: string}"},
 		{"anyOf: [{type: array, items: {type: integer}}, {type: 'null'}]"},
 		{"type: string"},
+		{"type: string, anyOf: [{type: string}, {type: 'null'}]"},
 	}
 	type spelling struct {
 		group  int
@@ -376,7 +377,7 @@ func TestCompareWrappedReference(t *testing.T) {
 	withField := func(schema string) *generator.Analysis {
 		body := "requestBody: {content: {application/json: {schema: {$ref: '#/components/schemas/Login'}}}},"
 		spec := strings.Replace(shop, "logIn,", "logIn, "+body, 1) + "    Login: {type: object, properties: {coupon: " + schema + "}}\n"
-		return analyze(t, spec, generator.Config{Spec: "shop.yaml"})
+		return analyze(t, spec, generator.Config{Spec: "shop.yaml", Package: "api"})
 	}
 	const place = "schemas.Login.coupon.nullable"
 	logIn := []string{"logIn"}
@@ -387,6 +388,9 @@ func TestCompareWrappedReference(t *testing.T) {
 		{ref, "{description: text, allOf: [" + ref + "]}", []report.Change{}},
 		{ref, nullable, []report.Change{{Place: place, New: "true", Breaks: []string{report.Servers}, Operations: logIn}}},
 		{nullable, ref, []report.Change{{Place: place, Old: "true", Breaks: []string{report.Clients}, Operations: logIn}}},
+		{"{type: [string, 'null'], enum: [a, b, null]}", "{type: [string, 'null'], enum: [a, b]}", []report.Change{
+			{Place: "schemas.Login.coupon.enum", Old: "null", Breaks: []string{report.Clients}, Operations: logIn},
+		}},
 		{nullable, "{oneOf: [" + ref + ", {type: 'null'}]}", []report.Change{}},
 		{"{properties: {properties: {type: string}}}", "{properties: {properties: {type: string, deprecated: true}}}", []report.Change{
 			{Place: "schemas.Login.coupon.properties.deprecated", New: "true", Breaks: []string{}, Operations: logIn},
@@ -396,5 +400,10 @@ func TestCompareWrappedReference(t *testing.T) {
 		if diff := cmp.Diff(c.want, got); diff != "" {
 			t.Errorf("Compare(%s, %s) mismatch (-want +got):\n%s", c.old, c.new, diff)
 		}
+	}
+
+	d, err := report.CompareWithCode(withField(nullable), withField("{anyOf: ["+ref+", {type: 'null'}]}"))
+	if err != nil || len(d.Requests)+len(d.Go) > 0 {
+		t.Errorf("a respelled nullable reference changes the requests %v and the code %v (error %v), want neither", d.Requests, d.Go, err)
 	}
 }

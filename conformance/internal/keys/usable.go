@@ -101,28 +101,35 @@ func hasStorageCredentials(got rest.Response) bool {
 	return false
 }
 
-// losesRestrictions reports whether a replay lacks a row filter or column masks that the first
+// losesRestrictions reports whether a replay lacks a row filter or a column mask that the first
 // response had, and that a load doesn't show to have been lifted.
 func (r *caseRun) losesRestrictions(f *firstAttempt, replay rest.Response) bool {
 	const field = "read-restrictions"
 	for name, first := range rest.AsObject(f.response.Value(field)) {
-		if f.subject == nil || !restricts(first) || restricts(replay.Value(field, name)) {
+		kept := countRestrictions(replay.Value(field, name))
+		if kept >= countRestrictions(first) {
 			continue
 		}
-		if loaded := r.Get(f.subject.path()); loaded == nil || restricts(rest.AsObject(loaded[field])[name]) {
+		if f.subject == nil { // a staged table can't be loaded
+			return true
+		}
+		loaded := r.Get(f.subject.path())
+		if loaded == nil || kept < countRestrictions(rest.AsObject(loaded[field])[name]) {
 			return true
 		}
 	}
 	return false
 }
 
-// restricts reports whether a row filter or a list of column masks hides anything.
-func restricts(value any) bool {
-	masks, isList := value.([]any)
-	if isList {
-		return len(masks) > 0
+// countRestrictions returns the length of a list of column masks, or 1 for a filter that hides rows.
+func countRestrictions(value any) int {
+	if masks, isList := value.([]any); isList {
+		return len(masks)
 	}
-	return value != nil && value != true && rest.AsObject(value)["type"] != "true"
+	if value == nil || value == true || rest.AsObject(value)["type"] == "true" {
+		return 0
+	}
+	return 1
 }
 
 // sendReplay retries an attempt. Unless the server replays it, the error skips the case in favor of

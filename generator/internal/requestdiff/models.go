@@ -9,6 +9,7 @@ import (
 
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/internal/unionvariant"
+	"github.com/onceberg/onceberg/generator/internal/spelling"
 	"github.com/onceberg/onceberg/generator/plan"
 )
 
@@ -199,7 +200,9 @@ func (c *comparison) fillModel(m *model, at document.Pointer, n *document.Node) 
 func (c *comparison) compareVisit(at document.Pointer, report func(place, effect string)) {
 	old := c.old.Repaired.Lookup(at)
 	new := c.new.Repaired.Resolve(c.new.Repaired.Lookup(at))
-	if len(variants(new)) == 0 {
+	// A single type that may be null is not a union in Go, however the spec spells it.
+	isNullableType := func(n *document.Node) bool { return len(variants(n)) == 1 && spelling.DeclaresNull(n) }
+	if len(variants(new)) == 0 || isNullableType(old) && isNullableType(new) {
 		return
 	}
 	place := strings.NewReplacer("/components/schemas/", "", "/properties/", ".").Replace(string(at))

@@ -25,12 +25,36 @@ func typesWithoutNull(n *document.Node) []string {
 
 func onlyAddsNull(n *document.Node) bool { return isModifier(n) && DeclaresNull(n) && !n.Has("type") }
 
-// WithNullable returns a copy of a schema in which "nullable: true" replaces every other way of
-// allowing null, or nil if the schema's own keywords don't allow null.
-func WithNullable(n *document.Node) *document.Node {
-	if !DeclaresNull(n) && !slices.ContainsFunc(allVariants(n), standsForNull) {
-		return nil
+// UnifyNull rewrites two schemas that allow null in different ways, so that both use only
+// "nullable: true". It returns any other pair unchanged, and never modifies its arguments.
+func UnifyNull(a, b *document.Node) (_, _ *document.Node) {
+	first, second := nullSpelling(a), nullSpelling(b)
+	if first == second || first == "" || second == "" {
+		return a, b
 	}
+	return withNullable(a), withNullable(b)
+}
+
+// nullSpelling describes how a schema's own keywords allow null, or returns "" if they don't.
+func nullSpelling(n *document.Node) (spelling string) {
+	if n.Get("nullable").True() {
+		spelling += "nullable "
+	}
+	if hasTypeNull(n) {
+		spelling += "type "
+	}
+	if spelling == "" && n.Has("type") { // a variant can't allow what the type forbids
+		return ""
+	}
+	for _, keyword := range []string{"oneOf", "anyOf"} {
+		if i := slices.IndexFunc(n.Get(keyword).Elements(), standsForNull); i >= 0 {
+			spelling += keyword + string(n.Get(keyword).Items[i].JSON())
+		}
+	}
+	return spelling
+}
+
+func withNullable(n *document.Node) *document.Node {
 	n = n.Clone()
 	for _, keyword := range []string{"oneOf", "anyOf"} {
 		if only := removeNull(n.Get(keyword), standsForNull); only != nil {

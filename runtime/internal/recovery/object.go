@@ -53,15 +53,18 @@ var (
 	loadedFields = append([]string{"metadata", "metadata-location", "config", "storage-credentials", "remote-signing-config"}, callerFields...)
 )
 
-// callerFieldsIn returns the callerFields that belong in response. Some servers also send them
-// where the spec has none, as after a commit.
-func (r *Recovery) callerFieldsIn(response httpmsg.Object) []string {
-	return slices.DeleteFunc(slices.Clone(callerFields), func(name string) bool { return response[name] == nil && !r.Rule.ReturnsMember(name) })
+// returnedCallerFields returns the callerFields that the operation's response may have. Some
+// servers send them after a commit too, although the spec doesn't.
+func (r *Recovery) returnedCallerFields() []string {
+	if r.Rule.Effect == iceberg.Commit && r.Rule.ReturnsObject() {
+		return callerFields
+	}
+	return slices.DeleteFunc(slices.Clone(callerFields), func(name string) bool { return !r.Rule.ReturnsMember(name) })
 }
 
 // copyLoadedFields overwrites the fields of response with those of a loaded table or view.
 func (r *Recovery) copyLoadedFields(response, loaded httpmsg.Object) {
-	personal := r.callerFieldsIn(response)
+	personal := r.returnedCallerFields()
 	for _, name := range personal {
 		delete(response, name) // the load omits those that don't apply to its caller
 	}

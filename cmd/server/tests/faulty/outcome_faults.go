@@ -165,8 +165,8 @@ var outcomeFaults = []Fault{
 	{
 		Name: "replays only some column masks", Fails: []string{"replay"},
 		Heading:    "replay differs",
-		Operations: []string{"createTable/replay"},
-		install:    restrictReads(twoMasks, oneMask, twoMasks),
+		Operations: []string{"createTable/replay"}, Finding: "without the read restrictions",
+		install: restrictReads(twoMasks, oneMask, twoMasks),
 	},
 }
 
