@@ -43,8 +43,9 @@ type Error struct {
 	// commit's files and must not retry with a new key. It is always true for a caller-supplied
 	// key, because an earlier request with that key may have been applied.
 	StateUnknown bool
-	// NotApplied is true if no attempt was applied, and nothing suggests an earlier request with the
-	// same key. It differs from !StateUnknown only for a caller-supplied key or without any attempt.
+	// NotApplied is true if every attempt is known to have changed nothing, and Transport knows of no
+	// earlier request with the same key. A caller that has never sent its key before can rely on this
+	// even if StateUnknown is true.
 	NotApplied bool
 	// Reason is the limit that prevented another attempt, or nil if Cause is not retryable.
 	Reason error

@@ -22,6 +22,8 @@ func (l *retryLoop) engineRetryWindow(response *http.Response) time.Duration {
 	switch {
 	case disconnected && l.forDuckDB:
 		return retryWindow
+	case response == nil && l.mayHaveApplied && l.request.Method == http.MethodDelete && l.isDuckDB2():
+		return retryWindow // no error stops it from resending a drop
 	case disconnected, response == nil, !l.mayHaveApplied:
 		return 0
 	case response.StatusCode == http.StatusUnauthorized:

@@ -48,7 +48,7 @@ func TestErrorResponses(t *testing.T) {
 						w.Header().Set("Content-Length", "999")
 						return test.handler(w, r)
 					})
-					got := server.send(request{path: test.path, key: key}).wantError(test.status, test.typ)
+					got := server.send(request{path: test.path, key: key, header: fromNewJava}).wantError(test.status, test.typ)
 					if strings.Contains(got.Body.String(), "hunter2") {
 						t.Errorf("the response contains the cause: %s", got.Body)
 					}

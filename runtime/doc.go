@@ -91,7 +91,7 @@
 //  2. If the key was used with a different operation, path, query, principal or body, it returns
 //     422.
 //  3. If a request with the same key is still running, it waits up to Config.WaitTimeout. After
-//     that it returns 503 for commits and Java clients and 409 otherwise, both with Retry-After.
+//     that it returns 503 for Iceberg's API and 409 for other APIs, both with Retry-After.
 //  4. If the key has a stored response, it replays that response.
 //  5. Otherwise it reserves the key, runs the handler, stores the response, and then sends it.
 //

@@ -26,7 +26,7 @@ func TestHandlerKeepsRequestDeadline(t *testing.T) {
 				}, withMode(mode))
 				for _, r := range []request{{path: tablePath}, {path: tablePath, key: newKey()}, {path: tablesPath}} {
 					ctx, cancel := context.WithTimeout(t.Context(), timeout)
-					r.ctx, got = ctx, 0
+					r.ctx, r.header, got = ctx, fromNewJava, 0
 					if mode == runtime.ModeTransactional { // the rollback is certain
 						server.send(r).wantError(503, "ServiceUnavailableException")
 					} else {

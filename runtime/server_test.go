@@ -186,6 +186,9 @@ func (s *testServer) isRecorded(key string) bool {
 	return record != nil && record.Final()
 }
 
+// fromNewJava identifies a client whose errors always have their status as their code.
+var fromNewJava = http.Header{"X-Client-Version": {"Apache Iceberg 1.12.0"}}
+
 // request describes a test request. The zero value creates a table without a key.
 type request struct {
 	method string // default: POST

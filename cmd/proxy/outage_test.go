@@ -56,6 +56,22 @@ func TestCommitOutlastsOutage(t *testing.T) {
 	}
 }
 
+// Some clients delete their files after a 429, so they get one only if no attempt can have been applied.
+func TestThrottledResendIsNotPassedOn(t *testing.T) {
+	t.Parallel()
+	for _, agent := range []string{"duckdb/v2.0.0(linux_amd64)", "lakewriter/0.3"} {
+		for first, want := range map[int]int{502: 503, 429: 429} {
+			synctest.Test(t, func(t *testing.T) {
+				catalog := &scriptedCatalog{config: withoutKeys, mutations: []reply{failure(first), failure(429)}, loads: []reply{before}}
+				url := startWithDefaults(t, pipes, serveInMemory(t, catalog))
+				if got, _ := send(t, "POST", url+tablePath, secondAppend, "User-Agent", agent); got.status != want {
+					t.Errorf("%s: got %v after a first %d, want %d", agent, got, first, want)
+				}
+			})
+		}
+	}
+}
+
 func TestEnginesOwnKeyAfterOutageBegins(t *testing.T) {
 	t.Parallel()
 	for first, want := range map[reply]int{withKeys: 503, lost: 502} { // the last response before the outage

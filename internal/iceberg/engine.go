@@ -102,7 +102,7 @@ func (e Engine) DeletesAfterAnyError() bool {
 func (e Engine) RepeatsWithoutKey() bool { return e.IsDuckDB() }
 
 // RepeatsOnlyBrokenPost reports whether the engine resends a POST if its connection breaks, but not
-// after any response. DuckDB does this from 2.0 on.
+// after any response, although it resends a DELETE even after a 502. DuckDB does this from 2.0 on.
 //
 // The default is false, so the proxy doesn't resend a mutation without a key on the client's behalf.
 func (e Engine) RepeatsOnlyBrokenPost() bool {

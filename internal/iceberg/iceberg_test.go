@@ -201,6 +201,9 @@ func TestRuleProperties(t *testing.T) {
 
 func TestEngineQuirks(t *testing.T) {
 	habits := map[string]func(iceberg.Engine) bool{
+		"AcceptsBareSuccess":       iceberg.Engine.AcceptsBareSuccess,
+		"RepeatsOnlyBrokenPost":    iceberg.Engine.RepeatsOnlyBrokenPost,
+		"DecodesSeparator":         iceberg.Engine.DecodesSeparator,
 		"DeletesAfterAnyError":     iceberg.Engine.DeletesAfterAnyError,
 		"RepeatsWithoutKey":        iceberg.Engine.RepeatsWithoutKey,
 		"RenewsToken":              iceberg.Engine.RenewsToken,
@@ -214,6 +217,10 @@ func TestEngineQuirks(t *testing.T) {
 		java          = "DeletesAfterExpiredToken HasFewRetries EncodesSpaceAsPlus"
 		oldJava       = java + " DeletesAfterUnavailable"
 		resendingJava = oldJava + " ResendsAfterBadGateway"
+		duckDB        = "AcceptsBareSuccess RepeatsWithoutKey RenewsToken"
+		duckDB1       = duckDB + " DeletesAfterAnyError"
+		pyIceberg     = "RenewsToken DecodesSeparator"
+		unknown       = "DeletesAfterExpiredToken DeletesAfterUnavailable"
 	)
 	for _, c := range []struct{ userAgent, clientVersion, want string }{
 		{"Apache-HttpClient/5.6", "Apache Iceberg 2.0.0", java},
@@ -226,18 +233,21 @@ func TestEngineQuirks(t *testing.T) {
 		{"Apache-HttpClient/5.3", "Apache Iceberg 1.5.2-amzn-0 (commit 0123456)", resendingJava},
 		{"Apache-HttpClient/5.2", "Apache Iceberg 1.4.3 (commit 0123456)", oldJava},
 		{"Apache-HttpClient/5.1", "Apache Iceberg 0.14.1 (commit 0123456)", oldJava},
-		{"duckdb/v1.4.1(linux_amd64) cli", "", "DeletesAfterAnyError RepeatsWithoutKey RenewsToken"},
-		{"duckdb/v1.5.5(linux_amd64) python/3.11", "", "DeletesAfterAnyError RepeatsWithoutKey RenewsToken"},
-		{"duckdb/v1.50.0(linux_amd64)", "", "RepeatsWithoutKey RenewsToken DeletesAfterExpiredToken"},
-		{"duckdb/v2.0.0(linux_amd64) python/3.14", "", "RepeatsWithoutKey RenewsToken DeletesAfterExpiredToken"},
-		{"cpp-httplib DuckDB", "", "RepeatsWithoutKey RenewsToken DeletesAfterExpiredToken"},
-		{"PyIceberg/0.12.0", "PyIceberg 0.12.0", "RenewsToken"},
-		{"pyiceberg/0.13.0 (cpython 3.14.8)", "", "RenewsToken"},
-		{"gateway/1", "PyIceberg 0.13.0", "RenewsToken"},
 		{"Trino/490 iceberg-java/1.13.0 (jvm 25)", "", java},
-		{"app/1 duckdb/v1.5.6(linux_amd64)", "", "DeletesAfterAnyError RepeatsWithoutKey RenewsToken"},
-		{"duckdb-loader/1 iceberg-go/0.8.0 (go 1.27; duckdb 1.5)", "0.14.1", "DeletesAfterExpiredToken"},
-		{"Go-http-client/1.1", "", "DeletesAfterExpiredToken"},
+		{"Trino/438 iceberg-java/1.9.0 (jvm 17.0.9)", "", resendingJava},
+		{"duckdb/v1.4.1(linux_amd64) cli", "", duckDB1},
+		{"duckdb/v1.5.5(linux_amd64) python/3.11", "", duckDB1},
+		{"app/1 (linux; (x) y) DuckDB/v1.5.6(linux_amd64)", "", duckDB1},
+		{"duckdb/v1.50.0(linux_amd64)", "", duckDB + " DeletesAfterExpiredToken"},
+		{"cpp-httplib DuckDB", "", duckDB + " DeletesAfterExpiredToken"},
+		{"duckdb/v2.0.0(linux_amd64) python/3.14", "", duckDB + " DeletesAfterExpiredToken RepeatsOnlyBrokenPost"},
+		{"PyIceberg/0.12.0", "PyIceberg 0.12.0", pyIceberg},
+		{"dlt/2 pyiceberg/0.13.0 (cpython 3.14.8)", "", pyIceberg},
+		{"gateway/1", "PyIceberg 0.13.0", pyIceberg},
+		{"duckdb-loader/1 iceberg-go/0.8.0 (go 1.27; duckdb/v1.5.5 (x) pyiceberg/0.13)", "0.14.1", unknown},
+		{"Apache-HttpClient/5.3", "", unknown},
+		{"Go-http-client/1.1", "", unknown},
+		{"", "", unknown},
 	} {
 		engine := iceberg.EngineOf(http.Header{"User-Agent": {c.userAgent}, "X-Client-Version": {c.clientVersion}})
 		for name, has := range habits {

@@ -90,6 +90,8 @@
 //     see old_java_test.go.
 //   - registered: commits with an action or a requirement that onceberg doesn't know; see
 //     registered_test.go.
+//   - new-clients: models of DuckDB 2.0, of PyIceberg with keys and retries, and of an unknown
+//     client that deletes its files after any 4xx; see new_clients_test.go.
 //
 // The core job runs a fifth of the default selection, which still covers every value of every axis
 // in each setup that allows it, and -short runs a sample of that. Under the race detector, a

@@ -87,11 +87,11 @@ var limits = []*limit{
 		},
 	},
 	{
-		reason:  "the catalog applies half of a transaction and refuses it, while the changed table gets another name or its reads lag",
+		reason:  "the catalog applies half of a transaction and refuses it, while the changed table gets another name, its reads lag or hooks replace them",
 		harm:    filesLost,
 		witness: "echo4/defaults/router-bare/transaction/java1.11/half-transaction/renamed",
 		covers: func(c cell) bool {
-			return c.fault.name == "half-transaction" && (c.readsLag() || oneOf(c.event.name, "name-reused renamed"))
+			return c.fault.name == "half-transaction" && (c.entry.needsHooks && c.ours.hasKey || c.readsLag() || oneOf(c.event.name, "name-reused renamed"))
 		},
 	},
 	{
@@ -316,6 +316,64 @@ var limits = []*limit{
 			return slices.Contains(registeredOperations, c.op) && c.engine.name == "pyiceberg" && c.fault.name == "gateway-repeats-after"
 		},
 	},
+	{
+		reason:  "DuckDB 2.0 resends without a key to a restarted node, which neither remembers the commit nor finds it in a table",
+		harm:    filesLost,
+		witness: "echo5/defaults/pre-gzip/transaction/duckdb2/crash-after/token-expires",
+		covers: func(c cell) bool {
+			isHidden := c.entry.needsHooks || oneOf(c.event.name, "token-expires right-revoked name-reused renamed")
+			return c.engine == duckDB2 && !c.entry.isProxy && c.fault.name == "crash-after" && isHidden
+		},
+	},
+	{
+		reason: "the guard answers a panic with 500, as recovery middleware would; DuckDB 2.0 resends a POST only if the connection breaks",
+		harm:   blocked, mayExceedControl: true,
+		witness: "echo4-first/transactional/handler-bare/create-namespace/duckdb2/panic-after/stranger-retries",
+		covers: func(c cell) bool {
+			return c.engine == duckDB2 && !c.backend.isStock && oneOf(c.fault.name, "panic-before panic-after")
+		},
+	},
+	{
+		reason: "a crashed node or a hung handler holds the key for longer than DuckDB 2.0 waits, or than five short retries take",
+		harm:   blocked, mayExceedControl: true,
+		witness: "register/defaults/router-limited/drop-table/unknown/crash-before/nothing",
+		covers: func(c cell) bool {
+			isHeld := oneOf(c.fault.name, "crash-before crash-after deadline-before")
+			return slices.Contains(newClients, c.engine) && c.ours.hasKey && isHeld && (c.ours.last.isTimeout || c.ours.last.is(503))
+		},
+	},
+	{
+		reason: "Authorize denies the proxy's keyed retry after the permission is revoked; only DuckDB's keyless resend gets the remembered success",
+		harm:   blocked, mayExceedControl: true,
+		witness: "proxy-keys/authorize/memory/transaction/duckdb2/lost-after/right-revoked",
+		covers: func(c cell) bool {
+			return c.entry.name == "proxy-keys" && c.engine == duckDB2 && c.op.addsFile && c.event.name == "right-revoked"
+		},
+	},
+	{
+		reason: "without the proxy, PyIceberg makes a new key after a 401, so its retry looks like a new request",
+		harm:   falseRefusal | blocked, mayExceedControl: true,
+		witness: "http-first/defaults/router-stock/create-namespace/pyiceberg-keys/gateway-503-after/token-expires",
+		covers: func(c cell) bool {
+			return c.engine == pyIcebergWithKeys && !c.entry.isProxy && !c.op.addsFile && c.event.name == "token-expires" && c.ours.last.is(404, 409)
+		},
+	},
+	{
+		reason: "PyIceberg's token expires after a keyed attempt; a 401 would make it drop that key, and without a load a lost attempt stays unknown",
+		harm:   blocked, mayExceedControl: true,
+		witness: "http/defaults/group-gzip/first-append/pyiceberg-keys/gateway-repeats-after/token-expires",
+		covers: func(c cell) bool {
+			return c.engine == pyIcebergWithKeys && c.ours.hasKey && c.event.name == "token-expires" && c.ours.last.is(500, 502)
+		},
+	},
+	{
+		reason: "without Protect, the guard can't see an attempt that is still in authentication; the retry is rejected, and that attempt then commits",
+		harm:   filesLost, mayExceedControl: true,
+		witness: "routes/hooks-transactional/router-bare/append/unknown/slow-login-before/token-expires",
+		covers: func(c cell) bool {
+			return c.entry.needsHooks && c.ours.hasKey && c.fault.name == "slow-login-before" && oneOf(c.event.name, "token-expires right-revoked")
+		},
+	},
 	briefWaits,
 }
 
@@ -342,7 +400,7 @@ func (c cell) seesSuccess() bool {
 
 // excuses reports whether the limit accounts for the cell's harm.
 func (l *limit) excuses(c cell) bool {
-	if c.mishandlesRegisteredStep() {
+	if c.mishandlesRegisteredStep() || c.newClientLosesMoreFiles() {
 		return false
 	}
 	if c.ours.harm != briefSelfWait && briefWaits.covers(c) {

@@ -2,6 +2,7 @@ package matrix
 
 import (
 	"net/http"
+	"slices"
 	"time"
 )
 
@@ -62,4 +63,9 @@ func newClientCommits(e *entry) []scenario {
 	return e.combineFor(newClients, where(operations, addsFile), faults, events)
 }
 
-func (s scenario) isDuckDB() bool { return s.engine == duckDB || s.engine == duckDB2 }
+// newClientLosesMoreFiles reports whether a new client, with a key or behind the proxy, lost files
+// that its control kept. No limit excuses that, unless the server has no outer layer.
+func (c cell) newClientLosesMoreFiles() bool {
+	isProtected := c.ours.hasKey && !c.entry.needsHooks || c.entry.isProxy
+	return slices.Contains(newClients, c.engine) && isProtected && c.ours.harm&^c.control.harm&filesLost != 0
+}

@@ -87,7 +87,7 @@ func (d *deployment) run(s scenario) result {
 	}
 	r.harm |= w.judge(r.report)
 	r.trace = w.trace
-	r.hasKey, r.steps = w.firstRequest.Header.Get("Idempotency-Key") != "" && !s.isDuckDB(), w.steps
+	r.hasKey, r.steps = w.firstRequest.Header.Get("Idempotency-Key") != "" && s.engine != duckDB, w.steps
 	return r
 }
 

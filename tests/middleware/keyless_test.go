@@ -65,6 +65,41 @@ func TestUnauthenticatedKeylessRetry(t *testing.T) {
 	})
 }
 
+// A client that we don't recognize may delete its files after any 4xx.
+func TestAppliedKeylessCommitGetsNoRejection(t *testing.T) {
+	t.Parallel()
+	api := generated.API{UpdateTable: func(context.Context, generated.UpdateTableInput) (*generated.CommitTableResponse, error) {
+		return &generated.CommitTableResponse{MetadataLocation: "private", Metadata: generated.TableMetadata("{}")}, nil
+	}}
+	const unknown, duckDB2 = "lakewriter/0.3 iceberg-zig/0.1", "duckdb/v2.0.0(linux_amd64)"
+	for _, test := range []struct {
+		agent           string
+		rejection, want int
+	}{
+		{unknown, 401, 500}, {unknown, 403, 500}, {unknown, 429, 503},
+		{duckDB2, 401, 204}, {duckDB2, 403, 204}, {duckDB2, 429, 204},
+		{"pyiceberg/0.13.0 (cpython 3.14.8)", 401, 401},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			e := echo4.New()
+			e.Use(echo4.WrapMiddleware(onlyAlice(test.rejection)))
+			generated.Register(e, api, guardOn(t, newRecords(t), runtime.Config{}))
+			commit := func(token string) *httptest.ResponseRecorder {
+				return serve(e, newRequest(updateTable, "", []byte(keylessAppend), "User-Agent", test.agent, "Authorization", token))
+			}
+
+			if got := commit("rejected"); got.Code != test.rejection {
+				t.Errorf("%+v: a first request got %d, want the rejection", test, got.Code)
+			}
+			commit("alice")
+			got := commit("rejected")
+			if got.Code != test.want || strings.Contains(got.Body.String(), "private") || got.Code == 503 && got.Header().Get("Retry-After") == "" {
+				t.Errorf("%+v: the resend got %d %v %s", test, got.Code, got.Header(), got.Body)
+			}
+		})
+	}
+}
+
 // PyIceberg sends no key, and needs the 409 of a creation for create_table_if_not_exists.
 func TestKeylessCreateErrorReachesEcho(t *testing.T) {
 	t.Parallel()

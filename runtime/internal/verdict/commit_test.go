@@ -20,6 +20,7 @@ func anyCommit(c *chooser) (s commitSituation) {
 	s.HasKey = c.either()
 	s.IsFirst = s.HasKey && c.either()
 	s.DeletesAfterAnyError = c.either()
+	s.AcceptsBareSuccess = s.DeletesAfterAnyError || c.either()
 	s.DeletesAfterExpiredToken = !s.DeletesAfterAnyError && c.either()
 
 	s.found.Presence = pick(c, Unproven, Unrecognizable, InEffect, Undone, InPart, Hidden, Behind, Absent, Superseded)
