@@ -36,7 +36,7 @@ require (
 	go.opentelemetry.io/otel/trace v1.48.0
 	go.uber.org/goleak v1.3.0
 	go.yaml.in/yaml/v4 v4.0.0
-	gocloud.dev v0.46.0 // 0.51 escapes some object keys differently from stored ones
+	gocloud.dev v0.46.0 // 0.47, which iceberg-go 0.8 requires, escapes some object keys differently from stored ones
 	golang.org/x/exp v0.0.0-20261211212107-2c960c75c82f
 	golang.org/x/sync v0.25.0
 	golang.org/x/sys v0.51.0
