@@ -19,7 +19,7 @@ func TestMain(m *testing.M) { os.Exit(interop.Main(m, "starter")) }
 var (
 	everydayPyIceberg = interop.Suite{Name: "pyiceberg", AtLeast: 24, Run: interop.PyIcebergTests(
 		"-k=not (login or planning or plans or purge)")}
-	everydayDuckDB = interop.Suite{Name: "duckdb", AtLeast: 10, Run: interop.Pytest("engines", interop.DuckDB.Requirements, "test_duckdb_everyday.py")}
+	everydayDuckDB = interop.Suite{Name: "duckdb", AtLeast: 14, Run: interop.Pytest("engines", interop.DuckDB.Requirements, "test_duckdb_everyday.py")}
 )
 
 // TestStarter creates a server with "gen init", and uses it with real engines.
@@ -39,7 +39,7 @@ func TestStarter(t *testing.T) {
 	})
 	t.Run("duckdb", func(t *testing.T) { interop.RunSuite(t, starter("starter"), everydayDuckDB) })
 	t.Run("lost", func(t *testing.T) {
-		e := interop.DuckDB // with the outcomes of cmd/server
+		e := interop.OldDuckDB // it resends after the most faults, with the outcomes of cmd/server
 		e.SecondAppend = false
 		e.RunConform(t, starter("starter"))
 	})

@@ -26,9 +26,9 @@ type Outcomes map[string]conformance.Outcome
 // Engine is a query engine driven by the scripts in tests/clients/engines. TestDocumentedOutcomes
 // lists the outcomes.
 type Engine struct {
-	Name         string
+	Name         string // the name of its scripts, followed by "-" and the version for an older release
 	Requirements string // requirements file for its Python environment
-	Tests        int    // number of tests in test_NAME.py
+	Tests        int    // number of tests in test_SCRIPT.py
 	Outcomes     Outcomes
 	SecondAppend bool     // also inject faults into a second append, doubling the run time
 	wrapper      []string // optional command that wraps the write command
@@ -43,7 +43,14 @@ var (
 		"unapplied-disconnect": conformance.FailedNotWritten, "unapplied-502": conformance.FailedNotWritten,
 		"unapplied-503": conformance.FailedNotWritten, "unapplied-503-retry-after": conformance.FailedNotWritten,
 	}}
-	DuckDB = Engine{Name: "duckdb", Requirements: "engines/duckdb.txt", Tests: 5, SecondAppend: true, Outcomes: Outcomes{
+	DuckDB = Engine{Name: "duckdb", Requirements: "engines/duckdb.txt", Tests: 10, SecondAppend: true, Outcomes: Outcomes{
+		"500": conformance.FailedAlthoughWritten, "502": conformance.FailedAlthoughWritten,
+		"503": conformance.FailedAlthoughWritten, "503-retry-after": conformance.FailedAlthoughWritten,
+		"delay": conformance.FailedAlthoughWritten, "unapplied-502": conformance.FailedNotWritten,
+		"unapplied-503": conformance.FailedNotWritten, "unapplied-503-retry-after": conformance.FailedNotWritten,
+	}}
+	// OldDuckDB is DuckDB 1.5, which retries more than 2.0 but deletes its files after any error.
+	OldDuckDB = Engine{Name: "duckdb-1.5", Requirements: "engines/duckdb-1.5.txt", Tests: 10, SecondAppend: true, Outcomes: Outcomes{
 		"502": conformance.Unreadable, "unapplied-502": conformance.FailedNotWritten,
 	}}
 	Spark = Engine{Name: "spark", Requirements: "engines/spark.txt", Tests: 7, Outcomes: Outcomes{
@@ -58,6 +65,12 @@ var (
 	}}
 )
 
+// Script returns the name that the engine's scripts use, which all of its releases share.
+func (e Engine) Script() string {
+	name, _, _ := strings.Cut(e.Name, "-")
+	return name
+}
+
 var buildConform = testproc.Program("conform")
 
 // RunConform runs "conform engine" as a suite with one test per fault.
@@ -68,7 +81,7 @@ func (e Engine) RunConform(t *testing.T, s Subject) {
 		if err != nil {
 			return nil, err
 		}
-		file, program := filepath.Join(r.Dir, "report.json"), e.Name+"_rows.py"
+		file, program := filepath.Join(r.Dir, "report.json"), e.Script()+"_rows.py"
 		flags := []string{
 			"engine", "--catalog", r.Server.URL, "--json", file,
 			"--delay", "40s", // DuckDB times out after 30 seconds

@@ -27,7 +27,7 @@ func (e Engine) RunThroughProxy(t *testing.T, s Subject) { e.runThroughProxy(t, 
 // key support.
 func (e Engine) RunThroughProxyOnApache(t *testing.T) {
 	want := Outcomes{}
-	if e.Name != DuckDB.Name { // without a key, a table's first commit isn't safe to retry
+	if e.Script() != DuckDB.Script() { // without a key, a table's first commit isn't safe to retry
 		for _, fault := range []string{"unapplied-disconnect", "unapplied-502", "unapplied-503"} {
 			want[fault], want["second-"+fault] = conformance.FailedNotWritten, conformance.WrittenOnce
 		}

@@ -40,6 +40,8 @@ type SessionSettings struct {
 	Login []string
 	// IsVended forces the client to use storage credentials vended by the catalog.
 	IsVended bool
+	// Requirements is an optional requirements file that selects another release of a Python client.
+	Requirements string
 }
 
 // Session is a long-running client that keeps its connections and token between statements. It runs
@@ -57,7 +59,7 @@ type Session struct {
 // StartSession runs the client until the test ends. The first statement must be "connect".
 func (c Client) StartSession(t *testing.T, settings SessionSettings) *Session {
 	t.Helper()
-	cmd := c.command(t)
+	cmd := c.command(t, settings)
 	cmd.Dir = t.TempDir()
 	cmd.Args = append(cmd.Args, settings.Login...)
 	cmd.Env = append(cmd.Env, settings.variables()...)
@@ -77,7 +79,7 @@ func (c Client) StartSession(t *testing.T, settings SessionSettings) *Session {
 }
 
 // command installs the client and returns the command that starts a session.
-func (c Client) command(t *testing.T) *exec.Cmd {
+func (c Client) command(t *testing.T, settings SessionSettings) *exec.Cmd {
 	t.Helper()
 	if c == JavaClient {
 		classPath, err := PrepareJava()
@@ -92,7 +94,7 @@ func (c Client) command(t *testing.T) *exec.Cmd {
 		PyIcebergClient:  PyIceberg.Requirements,
 		TrinoClient:      Trino.Requirements,
 	}
-	python, err := PreparePython(requirements[c])
+	python, err := PreparePython(cmp.Or(settings.Requirements, requirements[c]))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -51,12 +51,16 @@ func (d *day) startEngine(client interop.Client, storage string) *engine {
 	e := &engine{namespace: account.ID, balancer: &balancer{nodes: d.nodes}, orders: &table{name: account.ID + ".orders"}}
 	catalog := testkit.Intercept(d.t, "", e.balancer.handle)
 	proxy, _ := d.serve(e.namespace+"-proxy", interop.ServerCommand(d.t, d.Proxy, "--catalog", catalog, "--listen", "127.0.0.1:0"))
-	e.session = client.StartSession(d.t, interop.SessionSettings{
+	settings := interop.SessionSettings{
 		CatalogURL: proxy,
 		StorageURL: storage,
 		Login:      client.DocumentedLogin(d.t, account.ID, account.Secret, d.Keycloak.TokenURL()),
 		IsVended:   d.VendsCredentials,
-	})
+	}
+	if client == interop.DuckDBClient {
+		settings.Requirements = interop.OldDuckDB.Requirements // it deletes its files after any error
+	}
+	e.session = client.StartSession(d.t, settings)
 	d.saveAtEnd(e.namespace+".log", e.session.Log)
 	d.saveAtEnd(e.namespace+"-requests.log", &e.balancer.log)
 	return e

@@ -57,8 +57,8 @@ type history struct {
 	table
 }
 
-// use has an engine append rows. DuckDB reads instead: its snapshots lack total-files-size, and
-// ClickHouse would reject an append on top of one without even sending a commit.
+// use has an engine append rows. DuckDB 1.5 reads instead: its snapshots lack total-files-size,
+// and ClickHouse would reject an append on top of one without even sending a commit.
 func (h *history) use(e *engine) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()

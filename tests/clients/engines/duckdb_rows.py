@@ -10,17 +10,18 @@ import duckdb
 from duckdb_extensions import import_extension
 
 EXTENSIONS = ["avro", "httpfs", "iceberg"]
+IS_OLD = duckdb.__version__.startswith("1.")
 
 
 def connect(url: str, login: str = "AUTHORIZATION_TYPE 'none'") -> duckdb.DuckDBPyConnection:
     """Returns a session with the catalog at the URL attached as lake."""
     # DuckDB verifies an extension's signature when import_extension installs it. Verifying it again
     # on every LOAD would dominate this script's run time.
-    session = duckdb.connect(config={"allow_unsigned_extensions": True})
+    session = duckdb.connect(config={"allow_unsigned_extensions": True, "autoinstall_known_extensions": False})
     for extension in EXTENSIONS:
         import_extension(extension)  # copies it from the Python package
         session.execute(f"LOAD {extension}")
-    session.execute("SET GLOBAL TimeZone = 'UTC'")  # or DuckDB computes time partitions in local time
+    session.execute("SET GLOBAL TimeZone = 'UTC'")  # or DuckDB 1.5 computes time partitions in local time
     session.execute(f"ATTACH '' AS lake (TYPE iceberg, ENDPOINT '{url}', {login})")
     return session
 

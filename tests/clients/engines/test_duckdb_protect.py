@@ -5,7 +5,7 @@ import urllib.request
 
 import duckdb
 import pytest
-from duckdb_rows import connect
+from duckdb_rows import IS_OLD, connect
 
 TABLE = "lake.sales.orders"
 
@@ -34,12 +34,16 @@ def rows(url: str) -> list[tuple[int]]:
     return log_in(url).execute(f"SELECT id FROM {TABLE} ORDER BY id").fetchall()
 
 
-# DuckDB 1.5.5 doesn't use server-side scan planning, so only the Java client tests the "plan"
-# fault.
+# Only the Java client tests the "plan" fault.
 @pytest.mark.parametrize("fault", ["lost", "timeout", "silence", "token", "large", "create"])
 def test_insert(fault: str) -> None:
     url = start(fault)
-    with_first_row(url).execute(f"INSERT INTO {TABLE} VALUES (2)")
+    session = with_first_row(url)
+    if fault == "silence" and not IS_OLD:  # DuckDB 2.0 doesn't retry after a 500
+        with pytest.raises(duckdb.Error, match="HTTP 500"):
+            session.execute(f"INSERT INTO {TABLE} VALUES (2)")
+        assert rows(url) == [(1,)]
+    session.execute(f"INSERT INTO {TABLE} VALUES (2)")
     assert rows(url) == [(1,), (2,)]
 
 
@@ -47,7 +51,13 @@ def test_insert(fault: str) -> None:
 def test_unprotected_table_is_destroyed(fault: str) -> None:
     url = start(f"{fault}?unprotected")
     session = with_first_row(url)
-    with pytest.raises(duckdb.Error, match="409"):
+    if fault == "timeout" and not IS_OLD:  # DuckDB 2.0 keeps its files after a 503, and doesn't retry
+        with pytest.raises(duckdb.Error, match="HTTP 503"):
+            session.execute(f"INSERT INTO {TABLE} VALUES (2)")
+        assert rows(url) == [(1,), (2,)]
+        return
+    # After the 409, DuckDB 2.0 retries on top of its own commit, whose files it has just deleted.
+    with pytest.raises(duckdb.Error, match="409" if IS_OLD else "No such file"):
         session.execute(f"INSERT INTO {TABLE} VALUES (2)")
     with pytest.raises(duckdb.IOException, match="No such file"):
         rows(url)

@@ -42,6 +42,9 @@ def run_duckdb(statements):
 
 
 def test_duckdb():
+    import duckdb
+
+    assert f"`pip install duckdb=={duckdb.__version__}`" in PAGE.read_text()
     run_duckdb(snippets("DuckDB", "sql")[0])
 
 

@@ -87,7 +87,7 @@ func TestDocumentedVersions(t *testing.T) {
 		t.Errorf("the Spark section lacks %q", line)
 	}
 	for _, e := range engineRows {
-		file, pattern := "tests/clients/"+e.Requirements, e.Name+`\S*==(\d+\.\d+)`
+		file, pattern := "tests/clients/"+e.Requirements, e.Script()+`\S*==(\d+\.\d+)`
 		switch e.Name {
 		case interop.Spark.Name:
 			file, pattern = "tests/clients/engines/spark_rows.py", `iceberg-spark-runtime\S+:(\d+\.\d+)`
@@ -149,31 +149,32 @@ INSERT, UPDATE, DELETE and seven kinds of DDL. The catalog without keys is Apach
 |---|---|---|---|
 | Spark with Iceberg 1.12 | **can leave the table unreadable** | succeeds | succeeds |
 | Trino 483 with Iceberg 1.11 | **can leave the table unreadable** | succeeds | succeeds |
+| DuckDB 2.0 | reports a false failure | reports a false failure | succeeds |
 | DuckDB 1.5 | **can leave the table unreadable** | row changes succeed, but DDL can report a false failure | succeeds |
 | PyIceberg 0.12 | reports a false failure | reports a false failure | succeeds |
 
 Our server, with keys enabled, applies an insert of three rows, but the engine gets the response in
 the first column. With the proxy, these inserts succeed even on a catalog without keys.
 
-| response to the commit | Spark | Trino | DuckDB | PyIceberg | all four, with the proxy |
-|---|---|---|---|---|---|
-| the connection breaks | succeeds | false failure | succeeds | false failure | succeeds |
-| half of the response | false failure | false failure | succeeds | false failure | succeeds |
-| 500 | succeeds | false failure | succeeds | false failure | succeeds |
-| 502 | succeeds | false failure | **unreadable** | false failure | succeeds |
-| 503 | succeeds | false failure | succeeds | false failure | succeeds |
-| 503 with Retry-After | succeeds | succeeds | succeeds | false failure | succeeds |
-| a long delay | false failure | succeeds | succeeds | succeeds | succeeds |
+| response to the commit | Spark | Trino | DuckDB 2.0 | DuckDB 1.5 | PyIceberg | all five, with the proxy |
+|---|---|---|---|---|---|---|
+| the connection breaks | succeeds | false failure | succeeds | succeeds | false failure | succeeds |
+| half of the response | false failure | false failure | succeeds | succeeds | false failure | succeeds |
+| 500 | succeeds | false failure | false failure | succeeds | false failure | succeeds |
+| 502 | succeeds | false failure | false failure | **unreadable** | false failure | succeeds |
+| 503 | succeeds | false failure | false failure | succeeds | false failure | succeeds |
+| 503 with Retry-After | succeeds | succeeds | false failure | succeeds | false failure | succeeds |
+| a long delay | false failure | succeeds | false failure | succeeds | succeeds | succeeds |
 
 The commit doesn't reach the catalog. "Not written" means that the engine reports a failure and the
 table is unchanged.
 
-| fault | Spark | Trino | DuckDB | PyIceberg | all four, with the proxy |
-|---|---|---|---|---|---|
-| the connection breaks first | succeeds | not written | succeeds | not written | succeeds |
-| a gateway returns 502 | succeeds | not written | not written | not written | succeeds |
-| a gateway returns 503 | succeeds | not written | succeeds | not written | succeeds |
-| a gateway returns 503 and Retry-After | succeeds | succeeds | succeeds | not written | succeeds |
+| fault | Spark | Trino | DuckDB 2.0 | DuckDB 1.5 | PyIceberg | all five, with the proxy |
+|---|---|---|---|---|---|---|
+| the connection breaks first | succeeds | not written | succeeds | succeeds | not written | succeeds |
+| a gateway returns 502 | succeeds | not written | not written | not written | not written | succeeds |
+| a gateway returns 503 | succeeds | not written | not written | succeeds | not written | succeeds |
+| a gateway returns 503 and Retry-After | succeeds | succeeds | not written | succeeds | not written | succeeds |
 `
 
 // TestDocumentedOutcomes compares faultTables with the outcomes that the tests

@@ -18,14 +18,14 @@ import (
 func TestEngines(t *testing.T) {
 	t.Parallel()
 	sqlite := interop.Subject{Name: "sqlite", Start: startOnSQLite}
-	for _, e := range []interop.Engine{interop.PyIceberg, interop.DuckDB, interop.Spark} {
+	for _, e := range []interop.Engine{interop.PyIceberg, interop.DuckDB, interop.OldDuckDB, interop.Spark} {
 		t.Run(e.Name, func(t *testing.T) {
 			t.Parallel()
-			if e.Name != interop.DuckDB.Name {
+			if e.Script() != interop.DuckDB.Script() {
 				interop.SkipIfShort(t)
 			}
 			if e.Tests > 0 {
-				interop.RunSuite(t, sqlite, interop.Suite{Name: e.Name, AtLeast: e.Tests, Run: interop.Pytest("engines", e.Requirements, "test_"+e.Name+".py")})
+				interop.RunSuite(t, sqlite, interop.Suite{Name: e.Name, AtLeast: e.Tests, Run: interop.Pytest("engines", e.Requirements, "test_"+e.Script()+".py")})
 			}
 			e.RunConform(t, sqlite)
 		})
@@ -37,6 +37,7 @@ func TestProxy(t *testing.T) {
 	t.Parallel()
 	sqlite := interop.Subject{Name: "sqlite", Start: startOnSQLite}
 	interop.DuckDB.RunThroughProxy(t, sqlite)
+	interop.OldDuckDB.RunThroughProxy(t, sqlite)
 	t.Run("other engines", func(t *testing.T) {
 		interop.SkipIfShort(t)
 		interop.PyIceberg.RunThroughProxy(t, sqlite)
@@ -45,11 +46,11 @@ func TestProxy(t *testing.T) {
 }
 
 // TestConflict runs conform engine with a catalog that responds 409 to a repeated commit, as many
-// catalogs do. DuckDB then deletes the data files of the commit, and conform engine must report it.
+// catalogs do. DuckDB 1.5 then deletes the data files of the commit, and conform engine must report it.
 func TestConflict(t *testing.T) {
 	interop.SkipIfShort(t)
 	t.Parallel()
-	e := interop.DuckDB
+	e := interop.OldDuckDB
 	e.SecondAppend = false
 	e.Outcomes = interop.Outcomes{
 		"disconnect": conformance.Unreadable, "500": conformance.Unreadable, "502": conformance.Unreadable,

@@ -12,8 +12,8 @@
 //   - Java 1.12 and DuckDB under faults, against a plain Echo server with the manual's Protect
 //     snippet (TestProtect);
 //   - Java 1.6 during a database outage (TestOldJava);
-//   - SQL statements with DuckDB, Spark and Trino, and "conform engine" with those and PyIceberg
-//     (engines);
+//   - SQL statements with DuckDB 2.0 and 1.5, Spark and Trino, and "conform engine" with those and
+//     PyIceberg (engines);
 //   - each kind of statement in those four engines with a lost response (TestLostResponses).
 //
 // The java, python and engines directories are in tests/clients.

@@ -91,8 +91,9 @@ var (
 	allFail = expectation{others: falseFailure}
 	// The Java client retries DELETE requests even without a key.
 	allButDropFail = expectation{others: falseFailure, "DROP TABLE": succeeds}
-	// DuckDB retries every request without a key, whatever the fault. The server recognizes a retry
-	// only if it is a commit that adds a snapshot or a table.
+	// These are the outcomes if DuckDB resends a request without a key, as 1.5 does after every fault
+	// and 2.0 after a broken connection. The server recognizes a retry only if it is a commit that
+	// adds a snapshot or a table.
 	duckDBOutcomes = outcomesBySetup{
 		withoutKeys: {others: falseFailure, "INSERT": unreadable, "UPDATE": unreadable, "DELETE": unreadable, "CREATE TABLE AS": unreadable},
 		withKeys:    {"CREATE SCHEMA": falseFailure, "ADD COLUMN": falseFailure, "RENAME": falseFailure, "DROP TABLE": falseFailure},
@@ -112,7 +113,11 @@ var engineRows = []engineRow{
 			others: falseFailure, "INSERT": succeeds, "UPDATE": unreadable, "DELETE": unreadable, "CREATE OR REPLACE": unreadable,
 		}},
 	}, afterRestart: outcomesBySetup{withKeys: allFail}},
-	{Engine: interop.DuckDB, title: "DuckDB 1.5", lacks: []string{"CREATE OR REPLACE"}, want: outcomesByFault{
+	{Engine: interop.DuckDB, title: "DuckDB 2.0", lacks: []string{"CREATE OR REPLACE"}, want: outcomesByFault{
+		disconnect: duckDBOutcomes,
+		retryAfter: {withoutKeys: allFail, withKeys: allFail},
+	}, afterRestart: outcomesBySetup{withKeys: allFail}},
+	{Engine: interop.OldDuckDB, title: "DuckDB 1.5", lacks: []string{"CREATE OR REPLACE"}, want: outcomesByFault{
 		disconnect: duckDBOutcomes,
 		retryAfter: duckDBOutcomes,
 	}, afterRestart: outcomesBySetup{withKeys: duckDBOutcomes[withoutKeys]}},

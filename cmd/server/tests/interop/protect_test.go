@@ -38,6 +38,7 @@ func TestProtect(t *testing.T) {
 	for _, s := range []interop.Suite{
 		{Name: "java", AtLeast: 17, Run: runProtectTest},
 		{Name: "duckdb", AtLeast: 11, Run: interop.Pytest("engines", interop.DuckDB.Requirements, "test_duckdb_protect.py")},
+		{Name: "duckdb-1.5", AtLeast: 11, Run: interop.Pytest("engines", interop.OldDuckDB.Requirements, "test_duckdb_protect.py")},
 	} {
 		t.Run(s.Name, func(t *testing.T) {
 			t.Parallel()

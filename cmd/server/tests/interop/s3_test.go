@@ -42,6 +42,7 @@ func TestS3(t *testing.T) {
 	for _, s := range []interop.Suite{
 		{Name: "pyiceberg-vending", AtLeast: 6, Run: interop.Pytest("s3", interop.PyIceberg.Requirements, "test_pyiceberg.py")},
 		{Name: "duckdb-vending", AtLeast: 4, Run: interop.Pytest("s3", interop.DuckDB.Requirements, "test_duckdb.py")},
+		{Name: "duckdb-1.5-vending", AtLeast: 4, Run: interop.Pytest("s3", interop.OldDuckDB.Requirements, "test_duckdb.py")},
 		{Name: "java-vending", AtLeast: 8, Run: func(ctx context.Context, t *testing.T, r interop.Run) ([]report.Test, error) {
 			properties := map[string]string{"interop.expired-uri": withExpiredCredentials(t, r.Server.URL)}
 			return interop.JUnit(ctx, t, r, properties, interop.Selectors(interop.JavaPackage+"VendingTest", nil)...)

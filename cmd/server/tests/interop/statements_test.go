@@ -60,7 +60,7 @@ func startSession(t *testing.T, e interop.Engine) *session {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd := interop.Command(t.Context(), t.TempDir(), python, "-B", interop.ClientPath("engines/statements.py"), e.Name)
+	cmd := interop.Command(t.Context(), t.TempDir(), python, "-B", interop.ClientPath("engines/statements.py"), e.Script())
 	cmd.Env = append(os.Environ(), "SPARK_LOCAL_IP=127.0.0.1", "JAVA_TOOL_OPTIONS="+strings.Join(interop.JavaFlags, " "))
 	return startSessionWith(t, e.Name, cmd)
 }
