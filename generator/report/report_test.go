@@ -377,7 +377,9 @@ func TestCompareWrappedReference(t *testing.T) {
 	withField := func(schema string) *generator.Analysis {
 		body := "requestBody: {content: {application/json: {schema: {$ref: '#/components/schemas/Login'}}}},"
 		spec := strings.Replace(shop, "logIn,", "logIn, "+body, 1) + "    Login: {type: object, properties: {coupon: " + schema + "}}\n"
-		return analyze(t, spec, generator.Config{Spec: "shop.yaml", Package: "api"})
+		config := generator.DefaultConfig()
+		config.Spec = "shop.yaml"
+		return analyze(t, spec, config)
 	}
 	const place = "schemas.Login.coupon.nullable"
 	logIn := []string{"logIn"}
