@@ -43,9 +43,9 @@ type Error struct {
 	// commit's files and must not retry with a new key. It is always true for a caller-supplied
 	// key, because an earlier request with that key may have been applied.
 	StateUnknown bool
-	// NotApplied is true if every attempt is known to have changed nothing, and Transport knows of no
-	// earlier request with the same key. A caller that has never sent its key before can rely on this
-	// even if StateUnknown is true.
+	// NotApplied is true if every attempt is known to have changed nothing, and no earlier request
+	// with the same key had an unknown outcome. A caller that has never sent its key before can rely on
+	// this even if StateUnknown is true.
 	NotApplied bool
 	// Reason is the limit that prevented another attempt, or nil if Cause is not retryable.
 	Reason error

@@ -68,6 +68,29 @@ func TestRetryAfterTokenRefreshReplacesNewKey(t *testing.T) {
 	})
 }
 
+func TestOtherEngineDoesNotTakeKeptKey(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		transport := newTransportWith(t, resolveCommits, reply{err: io.EOF}, icebergError(401, "NotAuthorizedException"))
+		drop := func(agent, key string) (sent string) {
+			request := newRequest(t, "DELETE", orders, "")
+			request.Header.Set("User-Agent", agent)
+			if key != "" {
+				request.Header.Set("Idempotency-Key", key)
+			}
+			transport.network.mutations = nil
+			transport.send(t, request)
+			transport.network.replies = []reply{created}
+			return transport.network.mutations[0].key
+		}
+		const own = "7fffffff-ffff-7000-8000-000000000001"
+		first := drop("PyIceberg/0.12.0", "")
+		if other, retry := drop("pyiceberg/0.13.0", own), drop("PyIceberg/0.12.0", ""); other != own || retry != first {
+			t.Errorf("the other engine's drop had the key %s and the retry %s, want %s and %s", other, retry, own, first)
+		}
+	})
+}
+
 // The machine sleeps past the key lifetime while the engine renews its token.
 func TestKeyExpiresDuringTokenRefresh(t *testing.T) {
 	t.Parallel()

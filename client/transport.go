@@ -144,7 +144,8 @@ func (t *Transport) sendAndResolve(l *retryLoop, config catalogConfig) (response
 	digest := fmt.Sprintf("%x", sha256.Sum256(append(body, l.request.URL.String()...)))
 	keepsKey := l.keepsKeyForRetry()
 	if keepsKey {
-		end := t.retryKeys.begin(l, digest)
+		// The same request from another engine is not a retry.
+		end := t.retryKeys.begin(l, fmt.Sprint(digest, l.hasCallerKey, l.request.UserAgent()))
 		defer func() { end(l.engineRetryWindow(response)) }()
 	}
 	r := &reader{options: l.options, op: l.op, standard: l.standard, mutation: l.request, separator: iceberg.Separator(config.separator)}

@@ -122,3 +122,21 @@ func TestAuthorizeRejectsKeylessRetry(t *testing.T) {
 		})
 	}
 }
+
+// Without a snapshot, the same body may be a new request, however large it is.
+func TestRejectedPropertyChangeIsNeverConfirmed(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var refusal error
+		server := newServer(t, respondWith(200, "{}"), func(cfg *runtime.Config) {
+			cfg.Authorize = func(context.Context, *runtime.Request) error { return refusal }
+		})
+		change := request{
+			path: tablePath, user: "alice", header: http.Header{"User-Agent": {"duckdb/v2.0.0"}},
+			body: `{"requirements":[],"updates":[{"action":"set-properties","updates":{"a":"` + strings.Repeat("1", 20_000) + `"}}]}`,
+		}
+		server.send(change).want(200, "{}")
+		refusal = runtime.Errorf(401, "", "expired")
+		server.send(change).wantError(401, "NotAuthorizedException")
+	})
+}

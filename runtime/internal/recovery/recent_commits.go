@@ -33,6 +33,10 @@ var commitSeed = maphash.MakeSeed()
 
 // CommitIDOf returns the ID of a commit. target identifies its host, URL and tenant.
 func CommitIDOf(target string, body []byte) CommitID {
+	// A rejected request with this body may be a new one, so AfterRefusal must not find this commit.
+	if !mayHaveRandomIDs(body) {
+		target += " without random IDs"
+	}
 	return commitIDOfHash(target, maphash.Bytes(commitSeed, body))
 }
 

@@ -57,36 +57,26 @@ func (c *RecentCommits) earlierAttempts(ctx context.Context, rejected RefusedCom
 	}
 	var hash maphash.Hash
 	hash.SetSeed(commitSeed)
-	body := &httpmsg.LimitedCopy{Free: admission.MaxSmallRequest}
 	// Read errors can be ignored, because a truncated body hashes to a different ID.
-	_, _ = io.Copy(io.MultiWriter(&hash, body), io.LimitReader(rejected.HTTP.Body, admission.MaxAnonymousBody))
+	_, _ = io.Copy(&hash, io.LimitReader(rejected.HTTP.Body, admission.MaxAnonymousBody))
 	id := commitIDOfHash(rejected.Target, hash.Sum64())
 	if shouldWait {
 		c.Await(ctx, id)
 	}
-
-	history := c.others(id)
-	isTooLargeToSearch := body.Free < 0
-	if history.MayBeApplied && (isTooLargeToSearch || mayHaveRandomIDs(rejected.HTTP.Header, body.Data)) {
-		return history
-	}
-	return CommitHistory{}
+	return c.others(id)
 }
 
 // mayHaveRandomIDs reports whether a commit may add a snapshot or create a table, in which case an
-// identical body must be a retry. It doesn't decompress or parse the body, because the server has
-// rejected the caller.
-func mayHaveRandomIDs(header http.Header, body []byte) bool {
-	if httpmsg.ContentCoding(header) != "" {
-		return true
-	}
-	return bytes.Contains(body, []byte(`"add-snapshot"`)) || bytes.Contains(body, []byte(`"assert-create"`))
+// identical body must be a retry. It doesn't parse the body, and assumes so of a compressed one.
+func mayHaveRandomIDs(body []byte) bool {
+	isCompressed := !bytes.HasPrefix(bytes.TrimSpace(body), []byte("{"))
+	return isCompressed || bytes.Contains(body, []byte(`"add-snapshot"`)) || bytes.Contains(body, []byte(`"assert-create"`))
 }
 
 // searchForRejectedCaller replaces searchCommit when the server has rejected the caller.
 // Subrequests would be rejected too, so it relies on this node's memory alone.
 func (r *Recovery) searchForRejectedCaller() verdict.Search {
-	if !mayHaveRandomIDs(r.HTTP.Header, r.Body) {
+	if !mayHaveRandomIDs(r.Body) {
 		return verdict.Search{Presence: verdict.Unrecognizable}
 	}
 	if r.engine().AcceptsBareSuccess() {

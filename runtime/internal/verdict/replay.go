@@ -38,9 +38,9 @@ type ReplayFacts struct {
 	// IsPlan is true for scan planning, and IsStaged for createTable with "stage-create". Neither
 	// changes the catalog.
 	IsPlan, IsStaged bool
-	// DeletesAfterAnyError is true for a table commit from DuckDB 1.4 or 1.5 whose key was added by
-	// a proxy. These versions keep their files only after a success.
-	DeletesAfterAnyError bool
+	// AcceptsBareSuccess is true for a table commit from DuckDB, whose key was added by a proxy. It
+	// needs no table in a successful response.
+	AcceptsBareSuccess bool
 
 	// IsAuthorized is true if Config.Authorize is set, and either the request has a principal or
 	// the guard cannot send subrequests to a catalog. It then sends one only to complete a record.
@@ -104,14 +104,14 @@ func OnReplay(f ReplayFacts) Verdict {
 	isSuccess := is2xx(f.Status)
 	isForbidden := f.ReadStatus == http.StatusForbidden
 	isUnconfirmed := f.Read == ReadFailed || f.Read == ReadDenied || f.IsInconclusive || f.SkipsAuthentication
-	needsSuccess := f.DeletesAfterAnyError && isSuccess
+	needsSuccess := f.AcceptsBareSuccess && isSuccess
 	hasDroppedObject := f.IsDelete && f.Status == http.StatusNoContent && f.Caller == FirstCaller
 	isObjectForbidden := f.Read == ReadDenied && isForbidden && f.ReadsObject
 	isTokenUnchecked := f.SkipsAuthentication || (f.HandlerMayAuthenticate && f.Read == ReadUnsupported && f.HasData)
 
 	switch {
-	// This client would delete live files after any error. It sent the original commit, and the
-	// response reveals no data.
+	// After an error, this client would report a false failure or delete live files. It sent the
+	// original commit, and the response reveals no data.
 	case needsSuccess && f.Caller == FirstCaller && isUnconfirmed:
 		return Verdict{Action: SucceedWithoutData, Reason: "success-without-read"}
 
