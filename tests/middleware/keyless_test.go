@@ -76,8 +76,12 @@ func TestAppliedKeylessCommitGetsNoRejection(t *testing.T) {
 		agent           string
 		rejection, want int
 	}{
-		{unknown, 401, 500}, {unknown, 403, 500}, {unknown, 429, 503},
-		{duckDB2, 401, 204}, {duckDB2, 403, 204}, {duckDB2, 429, 204},
+		{unknown, 401, 500},
+		{unknown, 403, 500},
+		{unknown, 429, 503},
+		{duckDB2, 401, 204},
+		{duckDB2, 403, 204},
+		{duckDB2, 429, 204},
 		{"pyiceberg/0.13.0 (cpython 3.14.8)", 401, 401},
 	} {
 		synctest.Test(t, func(t *testing.T) {

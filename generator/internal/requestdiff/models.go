@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/generator/document"
-	"github.com/onceberg/onceberg/generator/internal/unionvariant"
 	"github.com/onceberg/onceberg/generator/internal/spelling"
+	"github.com/onceberg/onceberg/generator/internal/unionvariant"
 	"github.com/onceberg/onceberg/generator/plan"
 )
 
