@@ -52,8 +52,10 @@ func TestKeylessCommitIsRemembered(t *testing.T) {
 				for body, want := range map[string]int{applied: test.repeated, firstAppend(t, created, 2): test.other} {
 					status, text := testkit.Call(t, "POST", d.url+path, body, withToken(test.token, test.client)...)
 					isUnknown := strings.Contains(text, "CommitStateUnknownException") && strings.Contains(text, "applied")
-					if status != want || isUnknown != (want == 500) || strings.Contains(text, `"metadata`) {
-						t.Errorf("%s: got %d %s, want %d without metadata", table, status, text, want)
+					// The starter's guard finds this snapshot with the caller's own load, and returns that table.
+					wantsMetadata := name == "starter" && table == "duckdb_overwritten" && body == applied
+					if status != want || isUnknown != (want == 500) || strings.Contains(text, `"metadata`) != wantsMetadata {
+						t.Errorf("%s: got %d %s, want %d with metadata: %t", table, status, text, want, wantsMetadata)
 					}
 				}
 			}
