@@ -41,7 +41,9 @@ func TestCorpusIceberg(t *testing.T) {
 func TestCorpusDiffOfRealUpdate(t *testing.T) {
 	t.Parallel()
 	read := func(file string) *generator.Analysis {
-		return analyze(t, string(upstream.Spec(t, file)), generator.Config{Spec: file})
+		config := generator.DefaultConfig()
+		config.Spec = file
+		return analyze(t, string(upstream.Spec(t, file)), config)
 	}
 	d, err := report.CompareWithCode(read("iceberg-main-2026-08-21.yaml"), read("iceberg-main-2026-12-30.yaml"))
 	if err != nil {
