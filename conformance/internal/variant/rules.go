@@ -69,7 +69,7 @@ var rules = []rule{
 	{places: "header.Idempotency-Key", fixed: true, reason: "the catalog suite sends no keys"},
 	{places: "header.If-None-Match", only: []value{{"unknown", `"conform"`}, {"weak", `W/"conform"`}}, reason: "HTTP defines the form of an ETag"},
 	{
-		places: "header.X-Iceberg-Access-Delegation", invalid: "empty", mayReject: "none all",
+		places: "header.X-Iceberg-Access-Delegation", invalid: "empty", mayReject: "none",
 		reason: "a header without a value requests no mechanism, and none is newer than the spec of Iceberg 1.12",
 	},
 	{places: "query.pageToken query.planId", fixed: true, reason: "only the server can issue a value"},

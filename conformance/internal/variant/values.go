@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -91,14 +90,18 @@ func stringBoundaries(of schema, isOptional bool) []value {
 }
 
 // selections returns the lists to send for an array of enum values: each value alone, and all of
-// them together.
-func selections(items schema) (values []value) {
-	enum := rest.AsList(items.keywords["enum"])
-	for _, element := range enum {
-		values = append(values, value{fmt.Sprint(element), []any{element}})
+// them together, except those whose labels are in mayReject.
+func selections(items schema, mayReject string) (values []value) {
+	var all []any
+	for _, element := range rest.AsList(items.keywords["enum"]) {
+		label := fmt.Sprint(element)
+		values = append(values, value{label, []any{element}})
+		if !hasLabel(mayReject, label) {
+			all = append(all, element)
+		}
 	}
-	if len(enum) > 1 {
-		values = append(values, value{"all", slices.Clone(enum)})
+	if len(all) > 1 {
+		values = append(values, value{"all", all})
 	}
 	return values
 }

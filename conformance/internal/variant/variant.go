@@ -161,7 +161,7 @@ func (w *walker) vary(at Variant, of schema, current any, isOptional bool) {
 	}
 	values := r.only
 	if values == nil {
-		values = slices.Concat(w.boundaries(of, isOptional), selections(w.flatten(of.keywords["items"], at.Place, nil)), r.more)
+		values = slices.Concat(w.boundaries(of, isOptional), selections(w.flatten(of.keywords["items"], at.Place, nil), r.mayReject), r.more)
 	}
 	for _, v := range values {
 		if !hasLabel(r.invalid, v.label) && !reflect.DeepEqual(v.json, current) {

@@ -53,7 +53,7 @@ func TestHAProxyAfterCrash(t *testing.T) {
 }
 
 // When no node is ready, HAProxy's own 503 must not make older Java delete a commit's files. It
-// must agree with our servers about which versions are old; these are TestEngineQuirks's.
+// must agree with our servers about which clients may be old; these are TestEngineQuirks's.
 func TestHAProxyWithoutNodes(t *testing.T) {
 	t.Parallel()
 	testkit.SkipIfShort(t, "needs HAProxy")
