@@ -127,7 +127,7 @@ func fakeVersion(t *testing.T, declarations string) version {
 	t.Helper()
 	script := "#!/bin/sh\necho refused >&2; exit 1\n"
 	if declarations != "" {
-		script = "#!/bin/sh\nmkdir \"$4\" && cat > \"$4/api.go\" <<'END'\n" + fakeHead + declarations + "\nEND\n"
+		script = "#!/bin/sh\nmkdir \"$2\" && cat > \"$2/api.go\" <<'END'\n" + fakeHead + declarations + "\nEND\n"
 	}
 	gen := filepath.Join(t.TempDir(), "gen")
 	if err := os.WriteFile(gen, []byte(script), 0o700); err != nil {
