@@ -27,10 +27,16 @@ func (e Engine) RunThroughProxy(t *testing.T, s Subject) { e.runThroughProxy(t, 
 // key support.
 func (e Engine) RunThroughProxyOnApache(t *testing.T) {
 	want := Outcomes{}
-	if e.Script() != DuckDB.Script() { // without a key, a table's first commit isn't safe to retry
-		for _, fault := range []string{"unapplied-disconnect", "unapplied-502", "unapplied-503"} {
-			want[fault], want["second-"+fault] = conformance.FailedNotWritten, conformance.WrittenOnce
-		}
+	// Without a key, the proxy resends a table's first commit only if the engine would.
+	failing := []string{"unapplied-disconnect", "unapplied-502", "unapplied-503"}
+	switch e.Name {
+	case OldDuckDB.Name:
+		failing = nil
+	case DuckDB.Name:
+		failing = []string{"unapplied-502", "unapplied-503"}
+	}
+	for _, fault := range failing {
+		want[fault], want["second-"+fault] = conformance.FailedNotWritten, conformance.WrittenOnce
 	}
 	e.runThroughProxy(t, Subject{Name: "apache", Start: StartApache}, want)
 }
