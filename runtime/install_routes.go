@@ -44,7 +44,9 @@ func newEndpoint(op *Operation) endpoint {
 	if standard.Effect == iceberg.NoChange { // no subrequest can verify such a request
 		standard.Rule = iceberg.Rule{}
 	}
-	return endpoint{op, &standard, op.routeWithoutNames(), policyOf(op), isIceberg}
+	policy := policyOf(op)
+	policy.VendsConfig = isIceberg || standard.ReturnsObject()
+	return endpoint{op, &standard, op.routeWithoutNames(), policy, isIceberg}
 }
 
 // rule returns the operation's rule, or nil if the guard doesn't know how to load its object. The

@@ -79,6 +79,24 @@ func IsCredentialsField(name string) bool { return strings.HasSuffix(name, "-cre
 // IsConfig reports whether a property of Iceberg's spec holds settings that include credentials.
 func IsConfig(name string) bool { return configName.MatchString(lettersOf(name)) }
 
+var (
+	// tokenText finds the end of a JSON string that is a JWT, or a long word in the letters of base64.
+	tokenText      = regexp.MustCompile(`[" ](eyJ[\w.-]{16,}|[\w+/=-]{16,})"`)
+	hexText        = regexp.MustCompile(`^[[:xdigit:]]{32,}$`)
+	identifierName = regexp.MustCompile(`(?i)(endpoint|bucket|path|dir|file|name|ref|hash|etag|version|id)s?$`)
+)
+
+// MayBeVended reports whether an entry of a catalog's config, whose value is given as JSON, could be a
+// credential. Every file system names its own, so a random value is one unless it identifies something.
+// Length alone is not enough: a false alarm costs a replay the setting, or makes it fail.
+func MayBeVended(name, value []byte) bool {
+	return slices.ContainsFunc(tokenText.FindAllSubmatch(value, -1), func(match [][]byte) bool {
+		has := func(class func(rune) bool) bool { return bytes.ContainsFunc(match[1], class) }
+		isMixed := has(unicode.IsUpper) && has(unicode.IsLower) && has(unicode.IsDigit)
+		return (isMixed || hexText.Match(match[1])) && !identifierName.Match(name)
+	})
+}
+
 // IsOtherConfig reports whether a field of another API is likely to hold settings that its spec
 // doesn't list.
 func IsOtherConfig(name []byte) bool {

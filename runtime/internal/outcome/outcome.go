@@ -61,6 +61,8 @@ type Policy struct {
 	StoredFields []string
 	// IsIceberg is true if fields such as "config" have their Iceberg meaning.
 	IsIceberg bool
+	// VendsConfig is true if that field is a table's or view's, which may hold credentials under any name.
+	VendsConfig bool
 }
 
 // New returns an outcome with the headers that a replay needs. It has no body yet; see SetBody.
@@ -121,7 +123,7 @@ func (p *Policy) HasErrorSecret(header http.Header, body []byte) bool {
 
 func (p *Policy) secretsIn(field string, body []byte, isError bool) []Secret {
 	isStored := func(s Secret) bool { return slices.ContainsFunc(s.Path(), p.IsStoredField) }
-	return slices.Concat(p.Secrets, slices.DeleteFunc(undeclaredSecrets(field, body, p.IsIceberg, isError), isStored))
+	return slices.Concat(p.Secrets, slices.DeleteFunc(p.undeclaredSecrets(field, body, isError), isStored))
 }
 
 // IsStoredField reports whether name is one of p.StoredFields, in any case.

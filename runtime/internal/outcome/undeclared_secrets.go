@@ -17,11 +17,11 @@ import (
 // may send fields that are newer than the spec its code was generated from.
 
 // undeclaredSecrets returns the signed URLs in a body, and settings with names like
-// s3.secret-access-key. If isIceberg is true, it also returns the secrets in the fields that
+// s3.secret-access-key. If p.IsIceberg is true, it also returns the secrets in the fields that
 // Iceberg uses for settings and credentials, whose names mean other things in other APIs. If field
 // is not empty, body is the value of that field of a response.
-func undeclaredSecrets(field string, body []byte, isIceberg, isError bool) []Secret {
-	s := secretScan{json: jsonread.NewStandard(body), isIceberg: isIceberg, isError: isError, path: make([][]byte, 0, 8)}
+func (p *Policy) undeclaredSecrets(field string, body []byte, isError bool) []Secret {
+	s := secretScan{policy: p, json: jsonread.NewStandard(body), isError: isError, path: make([][]byte, 0, 8)}
 	if field == "" {
 		s.value()
 	} else {
@@ -31,14 +31,14 @@ func undeclaredSecrets(field string, body []byte, isIceberg, isError bool) []Sec
 		return s.found
 	}
 	if field != "" { // invalid JSON may extend beyond its field
-		return undeclaredSecrets("", httpmsg.Object{field: body}.Text(), isIceberg, isError)
+		return p.undeclaredSecrets("", httpmsg.Object{field: body}.Text(), isError)
 	}
 
 	// Plain text and XML have no field to remove, so the whole body is secret.
 	if secretname.HasSignedURL(body) {
 		return []Secret{{Pointer: ""}}
 	}
-	if !isIceberg && formStart.Match(body) && s.hasSecretParameter("?"+string(body)) {
+	if !p.IsIceberg && formStart.Match(body) && s.hasSecretParameter("?"+string(body)) {
 		return []Secret{{Pointer: ""}}
 	}
 	s.json = jsonread.NewLenient(body)
@@ -54,18 +54,18 @@ var formStart = regexp.MustCompile(`^[\w.%\[\]-]{1,100}=`)
 
 // secretScan collects a body's undeclared secrets in a single pass.
 type secretScan struct {
-	json      jsonread.Reader
-	isIceberg bool
-	isError   bool
-	path      [][]byte // the names and indexes that lead to the current value
-	found     []Secret
+	policy  *Policy
+	json    jsonread.Reader
+	isError bool
+	path    [][]byte // the names and indexes that lead to the current value
+	found   []Secret
 }
 
 // value reads the next value.
 func (s *secretScan) value() {
 	switch s.json.Peek() {
 	case '{':
-		isSettings := s.isIceberg && len(s.path) > 0 && secretname.IsSettingsMap(string(s.path[len(s.path)-1]))
+		isSettings := s.policy.IsIceberg && len(s.path) > 0 && secretname.IsSettingsMap(string(s.path[len(s.path)-1]))
 		for more := s.json.Open('}'); more; more = s.json.More('}') {
 			s.child(s.json.Name(), isSettings)
 		}
@@ -108,12 +108,15 @@ func (s *secretScan) isSecret(name []byte, isSetting bool) bool {
 		mayBeSecretSetting = secretname.IsSetting(name)
 	}
 	if mayBeSecretSetting {
+		if isSetting && s.mayBeVended(name) {
+			return true
+		}
 		next := s.json // reading from a copy does not advance s.json
 		return secretname.Matches(string(name)) || (isText && secretname.InURL(string(next.Text())))
 	}
 
 	switch {
-	case !s.isIceberg:
+	case !s.policy.IsIceberg:
 		return s.isSecretOfOtherAPI(name, s.json)
 	case isText && len(s.path) == 1 && string(name) == "config": // can't be split into settings
 		return true
@@ -122,6 +125,12 @@ func (s *secretScan) isSecret(name []byte, isSetting bool) bool {
 		return !slices.Contains([]string{"null", "true", "false", "[]", "{}"}, string(next.Value()))
 	}
 	return false
+}
+
+// mayBeVended reports whether the next value, a setting, may be a storage credential.
+func (s *secretScan) mayBeVended(name []byte) bool {
+	next := s.json
+	return s.policy.VendsConfig && bytes.HasSuffix(s.path[0], []byte("config")) && secretname.MayBeVended(name, next.Value())
 }
 
 // minSecretLength is the length below which a value is rarely a secret.
