@@ -66,7 +66,8 @@ func NotImplemented(op *Operation) *Error {
 }
 
 // RouteNotFound returns the error for a path that matches no operation. Its status is 400,
-// because Iceberg's clients interpret a 404 as a missing warehouse, namespace or table.
+// because Iceberg's clients interpret a 404 as a missing warehouse, namespace or table. The generated
+// routes of a non-Iceberg API send 404 instead.
 func RouteNotFound(r *http.Request) *Error {
 	noteMissingRoute(r.Context())
 	return Errorf(http.StatusBadRequest, "", "No route for request: %s %s", r.Method, r.URL.Path)

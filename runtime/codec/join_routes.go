@@ -1,14 +1,17 @@
 package codec
 
 import (
-	"cmp"
 	"net/http"
 	"slices"
 	"strings"
 
+	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/internal/wire/pathtemplate"
 	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/runtime/internal/entry"
 	"github.com/onceberg/onceberg/runtime/internal/mixedpath"
+	"github.com/onceberg/onceberg/runtime/internal/pathmatch"
+	"github.com/onceberg/onceberg/runtime/internal/unrouted"
 )
 
 // JoinRoutes adapts routes for a router whose parameters must be whole path segments. Routes such
@@ -26,12 +29,23 @@ func JoinRoutes(routes []Route) []Route {
 		// As in a router, a later route replaces an identical one.
 		groups[key] = slices.Insert(groups[key], 0, route)
 	}
+	api := apiOf(routes)
 	for i, route := range joined {
-		if group := groups[routeWithoutNames(route.Operation.Method, route.Path)]; len(group) > 1 {
-			joined[i].Handler = selectRoute(group)
+		group := groups[routeWithoutNames(route.Operation.Method, route.Path)]
+		if len(group) > 1 || group[0].Path != route.Path {
+			slices.SortStableFunc(group, func(a, b Route) int { return pathtemplate.TextLength(b.Path) - pathtemplate.TextLength(a.Path) })
+			joined[i].Handler = &joinedRoute{group, api}
 		}
 	}
 	return joined
+}
+
+func apiOf(routes []Route) *unrouted.API {
+	api := &unrouted.API{}
+	for _, route := range routes {
+		api.Add(route.Operation, route.Path)
+	}
+	return api
 }
 
 // wholeSegments replaces each segment that mixes parameters and text with its first parameter.
@@ -45,19 +59,24 @@ func wholeSegments(path string) string {
 	return strings.Join(segments, "/")
 }
 
-// selectRoute returns a handler that calls the matching route with the most literal text.
-func selectRoute(routes []Route) http.HandlerFunc {
-	slices.SortStableFunc(routes, func(a, b Route) int { return pathtemplate.TextLength(b.Path) - pathtemplate.TextLength(a.Path) })
-	return func(w http.ResponseWriter, r *http.Request) {
-		segments := strings.Split(cmp.Or(r.URL.RawPath, r.URL.EscapedPath()), "/")
-		for _, route := range routes {
-			if matchesMixedSegments(strings.Split(route.Path, "/"), segments) {
-				route.Handler.ServeHTTP(w, r)
-				return
-			}
+// joinedRoute calls the matching route with the most literal text.
+type joinedRoute struct {
+	routes []Route // in that order
+	api    *unrouted.API
+}
+
+func (j *joinedRoute) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	segments := strings.Split(iceberg.EscapedPath(r), "/")
+	for _, route := range j.routes {
+		if matchesMixedSegments(strings.Split(route.Path, "/"), segments) {
+			route.Handler.ServeHTTP(w, r)
+			return
 		}
-		runtime.WriteError(w, r, runtime.RouteNotFound(r))
 	}
+	if guarded, ok := j.routes[0].Handler.(entry.Guarded); ok {
+		r = guarded.WithErrorForm(r)
+	}
+	runtime.WriteError(w, r, j.api.ErrorFor(w.Header(), r, strings.Count(j.routes[0].Path, "/")))
 }
 
 // matchesMixedSegments matches a template's mixed segments against the end of a path. The router
@@ -67,10 +86,6 @@ func matchesMixedSegments(template, segments []string) bool {
 	if base < 0 {
 		return false
 	}
-	for i, want := range template {
-		if mixedpath.IsMixed(want) && mixedpath.Match(want, segments[base+i]) == nil {
-			return false
-		}
-	}
-	return true
+	_, matches := pathmatch.ParametersIn(template, segments[base:])
+	return matches
 }

@@ -9,12 +9,14 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 	"github.com/onceberg/onceberg/runtime/internal/pathmatch"
+	"github.com/onceberg/onceberg/runtime/internal/unrouted"
 )
 
 // router routes requests by their escaped path. http.ServeMux is unsuitable because it redirects
 // paths containing "//" or "..", and doesn't allow parameter names such as {plan-id}.
 type router struct {
 	root    node
+	api     *unrouted.API
 	guarded entry.Guarded // the handler of any route; nil without a guard
 }
 
@@ -25,10 +27,10 @@ type node struct {
 	handlers  map[string]http.Handler // by method
 }
 
-// NewRouter returns a handler that serves the routes. It returns Iceberg-style errors: 400 for an
-// unknown path, and 405 for a known path with the wrong method.
+// NewRouter returns a handler that serves the routes. A known path with the wrong method gets 405.
+// An unknown path gets 404, or runtime.RouteNotFound if the routes include Iceberg's operations.
 func NewRouter(routes []Route) http.Handler {
-	r := &router{}
+	r := &router{api: apiOf(routes)}
 	if len(routes) > 0 {
 		r.guarded, _ = routes[0].Handler.(entry.Guarded)
 	}
@@ -87,19 +89,18 @@ func (r *router) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	}
 	var allowed []string
 	if handler := r.root.find(pathmatch.AppendSegments(make([]string, 0, 16), path), request.Method, &allowed); handler != nil {
-		if _, isGuarded := handler.(entry.Guarded); isGuarded {
+		switch handler.(type) {
+		case entry.Guarded, *joinedRoute:
 			request = entry.Mark(request, r)
 		}
 		handler.ServeHTTP(w, request)
 		return
 	}
-	if len(allowed) == 0 {
-		runtime.WriteError(w, request, runtime.RouteNotFound(request))
+	if len(allowed) > 0 && !r.api.Allows404(request) {
+		runtime.WriteError(w, request, unrouted.WrongMethod(w.Header(), request, allowed))
 		return
 	}
-	slices.Sort(allowed)
-	w.Header().Set("Allow", strings.Join(slices.Compact(allowed), ", "))
-	runtime.WriteError(w, request, runtime.Errorf(http.StatusMethodNotAllowed, "", "%s", entry.MethodNotAllowed(request)))
+	runtime.WriteError(w, request, r.api.ErrorFor(w.Header(), request, strings.Count(path, "/")))
 }
 
 // find returns the handler for the remaining segments of a path. If the path exists but not the

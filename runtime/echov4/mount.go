@@ -50,7 +50,7 @@ type Middlewares map[*runtime.Operation][]echo.MiddlewareFunc
 // full path, as /api/v1/namespaces/sales/nope does, because clients would read a 404 as a missing
 // table. Other unknown paths go to your error handler, or also get the 400 if you have no routes of
 // your own. To see the 400 for a path outside /api/v1, Echo's RequestLogger needs its HandleError
-// option.
+// option. A non-Iceberg API sends 404 instead, or 405 with Allow for a wrong method.
 //
 // # Your own error types
 //

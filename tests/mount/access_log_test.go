@@ -81,7 +81,7 @@ func TestAccessLogMatchesResponseStatus(t *testing.T) {
 						a.logged = 0
 						status := version{base: "/api"}.send(server, request).Code
 						want := status
-						if seesOnlyRouter && !a.hasRoute && status == http.StatusBadRequest {
+						if seesOnlyRouter && !a.hasRoute && (status == http.StatusBadRequest || place == "group") {
 							want = http.StatusNotFound
 						}
 						if a.logged != want {

@@ -144,6 +144,27 @@ func TestOwnRouteWithLongestPathIsKept(t *testing.T) {
 	})
 }
 
+func TestOtherAPIGets404And405(t *testing.T) {
+	forEach(t, versions, func(t *testing.T, v version) {
+		guard, _ := newGuard(t)
+		s := newShop(v, signIn)
+		s.mount(functions{getOrder: sends(new(200)), payOrder: sends(new(201))}.routes(guard))
+		for request, want := range map[string]string{
+			"GET /orders/1/nope": "404 ", "POST /customers/1/addresses/2": "404 ", "GET /orders/1/pay": "405 POST", "DELETE /orders/1": "405 GET",
+		} {
+			w := v.send(s, request)
+			if got := fmt.Sprint(w.Code, " ", strings.TrimPrefix(w.Header().Get("Allow"), "OPTIONS, ")); got != want {
+				t.Errorf("%s: got %s %s, want %s", request, got, w.Body, want)
+			}
+		}
+		// Middleware matches the end of a path, and stores the response.
+		wrapped := runtime.Middleware(guard, []*runtime.Operation{payOrder})(s)
+		if w := v.send(wrapped, "POST /orders/1/orders/2/pay", "Idempotency-Key", uuid.NewString()); w.Code != 400 {
+			t.Errorf("behind the guard: got %d %s, want 400", w.Code, w.Body)
+		}
+	})
+}
+
 // Echo has one route for both operations, and only the second has a function.
 func TestOwnRouteAndJoinedFunction(t *testing.T) {
 	forEach(t, versions[:2], func(t *testing.T, v version) {

@@ -61,12 +61,12 @@ func TestUncoveringAnOperationLeavesOtherRoutesAlone(t *testing.T) {
 	}{
 		"no routes of its own": {nil, map[string]string{
 			"POST /v1/invoices/7/notes":                     "POST /v1/{kind}/{id}/notes",
-			"POST /v1/invoices/7/nope":                      `"code":400`,
-			"POST /v1/invoices/7/":                          `"code":400`,
-			"POST /v1/invoices/7/onceberg-end-of-parameter": `"code":400`,
+			"POST /v1/invoices/7/nope":                      `"code":404`,
+			"POST /v1/invoices/7/":                          `"code":404`,
+			"POST /v1/invoices/7/onceberg-end-of-parameter": `"code":404`,
 			"PUT /v1/invoices/7":                            `"code":405`,
-			"GET /v1/nope":                                  `"code":400`,
-			"GET /nope":                                     `"code":400`,
+			"GET /v1/nope":                                  `"code":404`,
+			"GET /nope":                                     `"code":404`,
 		}},
 		"wildcard": {[]string{"GET /*"}, map[string]string{
 			"POST /v1/invoices/7/notes": "POST /v1/{kind}/{id}/notes",

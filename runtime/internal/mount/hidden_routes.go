@@ -48,7 +48,7 @@ func isReservedPrefix(route codec.Route, other pathtemplate.Route) bool {
 // routeNotFound returns the error for a request that Echo routed to the API but that matches no
 // operation.
 func (a *API[C]) routeNotFound(c C) error {
-	response := runtime.RouteNotFound(c.Request())
+	response := a.noRoute(c)
 	return a.router.NewError(response.Status, response.Message, response)
 }
 

@@ -4,13 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// Clients get a 400 for an unknown path, but Echo's router reports 404. Access logs and metrics
-// take the status from either the error or the context, so this file puts the client's status in
-// both.
+// A client may get 400 or 405 where Echo's router reports 404. Access logs and metrics take the
+// status from either the error or the context, so this file puts the client's status in both.
 
 // UnknownPath returns the error that middleware sees in place of the router's 404. It still matches
 // notFound with errors.Is.
@@ -19,9 +19,20 @@ func (a *API[C]) UnknownPath(c C, notFound error) error {
 	if !a.resemblesAPIPath(r) || a.ownerOf(r) != ownerNobody {
 		return notFound
 	}
-	response := runtime.RouteNotFound(r)
+	response := a.noRoute(c)
 	cause := fmt.Errorf("find the route: %w", notFound) // Echo v4 would use a direct cause's status
 	return a.router.NewError(response.Status, response.Message, cause)
+}
+
+// noRoute returns the error for a request that matches no operation. Echo itself finds no 405 in a
+// group that has middleware.
+func (a *API[C]) noRoute(c C) *runtime.Error {
+	r := c.Request()
+	depth := 0 // matches no route
+	if a.Covers(r) {
+		depth = strings.Count(routedPath(r), "/") - strings.Count(a.base, "/")
+	}
+	return a.unrouted.ErrorFor(a.router.Response(c).Header(), r, depth)
 }
 
 // resemblesAPIPath reports whether r's path starts like one of the API's, as /v1/nope does. For
