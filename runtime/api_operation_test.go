@@ -4,8 +4,10 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
+	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/sqlguard"
@@ -43,5 +45,33 @@ func TestTextKeyWithProblemDetails(t *testing.T) {
 		if len(keys) != 2 || keys[0] != derived || keys[1] == derived {
 			t.Errorf("handler ran with keys %q, want %q and then a different key", keys, derived)
 		}
+	})
+}
+
+func TestGuardErrorsHaveProblemTypes(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		op := new(*placeOrder)
+		op.ErrorMediaType = "application/problem+json"
+		server := guarded(t, func(*runtime.Config) {}, func(w http.ResponseWriter, _ *http.Request) error {
+			time.Sleep(20 * time.Second)
+			w.WriteHeader(http.StatusBadGateway)
+			return nil
+		}, op)
+		order := request{path: op.Path, key: newKey(), body: "{}"}
+		wantType := func(r request, status int, want string) {
+			t.Helper()
+			if got := server.send(r); got.Code != status || !strings.HasPrefix(got.Body.String(), `{"type":"`+want+`"`) {
+				t.Errorf("got %d %s, want %d with the type %s", got.Code, got.Body, status, want)
+			}
+		}
+
+		go server.send(order)
+		synctest.Wait()
+		wantType(order, 409, "urn:onceberg:IdempotencyKeyInProgressException")
+		time.Sleep(time.Minute)
+		wantType(order, 500, "urn:onceberg:CommitStateUnknownException")
+		order.body = `{"item":"tea"}`
+		wantType(order, 422, "urn:onceberg:IdempotencyKeyReusedException")
 	})
 }

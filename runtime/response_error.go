@@ -176,6 +176,16 @@ type problem struct {
 	Detail string `json:"detail"`
 }
 
+// problemType returns the URI that names e. It is absolute, because a client resolves a relative one
+// against each request's URL, or rejects it. The status says enough about all but the guard's errors.
+func problemType(e *Error) string {
+	switch e.Type {
+	case TypeKeyReused, TypeInProgress, TypeStateUnknown:
+		return "urn:onceberg:" + e.Type
+	}
+	return "about:blank"
+}
+
 // encodeError returns the media type and body of an error response. op may be nil.
 func encodeError(r *http.Request, op *Operation, e *Error) (mediaType string, text []byte) {
 	format, _ := r.Context().Value(errorFormatKey{}).(errorFormat)
@@ -192,7 +202,7 @@ func encodeError(r *http.Request, op *Operation, e *Error) (mediaType string, te
 		}
 	}
 	if body == nil && strings.HasPrefix(format.mediaType, "application/problem+json") {
-		body = problem{"about:blank", http.StatusText(e.Status), e.Status, e.Message}
+		body = problem{problemType(e), http.StatusText(e.Status), e.Status, e.Message}
 	}
 	if body != nil {
 		text, err := marshalErrorBody(body)
