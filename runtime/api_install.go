@@ -20,7 +20,9 @@ import (
 // Middleware applies each keyed request once and advertises key support in GET /v1/config;
 // generated handlers don't need it. Protect overrides the rejection of any commit that may have
 // been applied, because clients would delete its files. It also lets the guard wait until all your
-// middleware has returned before checking and storing a response.
+// middleware has returned before checking and storing a response. If server is an *echo.Echo and
+// your program imports echov4 or echov5, Protect adds e.Pre middleware that stops Echo from reusing a
+// running handler's context.
 //
 // operations defaults to IcebergOperations. For another API, or if your spec defines more, pass the
 // generated package's Operations variable. Other routes ignore keys, so their retries run again, and
@@ -82,6 +84,7 @@ func Protect(server http.Handler, g *Guard, operations ...*Operation) http.Handl
 	if len(operations) == 0 {
 		operations = icebergTable
 	}
+	g.stopContextReuse(server)
 	p := &protection{g: g, server: server}
 	served := g.served.list() // before newMiddleware adds the operations
 	if pass, ok := server.(*entry.SecondPass); ok {
@@ -135,7 +138,7 @@ func Protect(server http.Handler, g *Guard, operations ...*Operation) http.Handl
 // Put transaction middleware after the guard. If it runs before the guard:
 //
 //   - A request that it rolls back can be replayed as a success. That applies to any request in
-//     transactional mode, and to a staged createTable after a disconnect or timeout.
+//     transactional mode, and to a staged createTable after a timeout.
 //   - With a single database connection, Java 1.11 can report "state unknown" for a slow commit.
 //   - If the handler succeeds after the middleware's own deadline, and the middleware rolls back and
 //     retries, the guard doesn't rerun the request. It gets 409 (503 for a commit), and its retry

@@ -34,7 +34,7 @@ func HandleError(err error, c echo.Context) {
 	runtime.WriteError(c.Response(), c.Request(), err)
 }
 
-func init() { entry.AddRouterErrors(statusOf) }
+func init() { entry.AddAdapter(entry.Adapter{StatusOf: statusOf, StopContextReuse: stopContextReuse}) }
 
 // statusOf returns the status and message of an *echo.HTTPError, or zero for any other error.
 func statusOf(err error) (status int, message string) {

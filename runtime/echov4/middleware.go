@@ -34,6 +34,7 @@ func serve(c echo.Context, wrap func(http.Handler) http.Handler, next echo.Handl
 	}
 	p := &middlewareCall{c: c, next: next, request: entry.Mark(c.Request(), c.Echo()), response: c.Response()}
 	p.chain = entry.Chain{Handler: p, Subrequests: subrequests, Router: c.Echo(), IsMounted: c.Get(entry.ErrorWriterName) != nil}
+	p.chain.MayBeReused = c.Get(entry.ContextName) == nil
 	wrap(&p.chain).ServeHTTP(p.response, p.request)
 	if p.chain.Failure.IsPassedOn {
 		maps.Copy(p.response.Header(), p.header)

@@ -116,10 +116,7 @@ func wrapEcho(e *echo.Echo, pass *entry.SecondPass, outer http.Handler) {
 				outer.ServeHTTP(c.Response().Writer, c.Request())
 				return nil
 			}
-			// Echo reuses contexts even while a handler behind middleware.Timeout is still writing
-			// to one, and that response would be stored for a different request.
-			c = e.NewContext(c.Request(), c.Response().Writer)
-			c.Response().Status = http.StatusOK // the default of a reused context
+			c = ownContext(c)
 			ctx := c.Request().Context()
 			c.Set(entry.ContextName, ctx)
 			if err := next(c); err != nil {
@@ -133,6 +130,31 @@ func wrapEcho(e *echo.Echo, pass *entry.SecondPass, outer http.Handler) {
 		pass.Log.Warn("echov4: in this version of Echo, the guard cannot see rejections by middleware already added with e.Pre, " +
 			"and that middleware runs twice; if you have any, call e.Pre after Protect or Register")
 	}
+}
+
+// ownContext returns a new context for c's request; see entry.StopContextReuse.
+func ownContext(c echo.Context) echo.Context {
+	c = c.Echo().NewContext(c.Request(), c.Response().Writer)
+	c.Response().Status = http.StatusOK // the default of a reused context
+	return c
+}
+
+// stopContextReuse implements entry.Adapter.
+func stopContextReuse(router http.Handler) bool {
+	e, ok := router.(*echo.Echo)
+	return ok && prepend(e, func(next echo.HandlerFunc) echo.HandlerFunc {
+		return func(c echo.Context) error {
+			if c.Get(entry.ContextName) != nil {
+				return next(c)
+			}
+			c = ownContext(c)
+			c.Set(entry.ContextName, true)
+			if err := next(c); err != nil {
+				e.HTTPErrorHandler(err, c)
+			}
+			return nil
+		}
+	})
 }
 
 // prepend installs middleware ahead of everything else, and reports whether it succeeded. The

@@ -37,7 +37,7 @@ func isCommitted(c *echo.Context) bool {
 	return response != nil && response.Committed
 }
 
-func init() { entry.AddRouterErrors(statusOf) }
+func init() { entry.AddAdapter(entry.Adapter{StatusOf: statusOf, StopContextReuse: stopContextReuse}) }
 
 // statusOf returns the status and message of an *echo.HTTPError or one of Echo's sentinel errors,
 // such as echo.ErrNotFound. It returns zero for other errors, even those with a StatusCode method:

@@ -96,15 +96,7 @@ func subrequestRouter(c *echo.Context, pass *entry.SecondPass, later func() echo
 // outer must end in pass.
 func wrapEcho(e *echo.Echo, pass *entry.SecondPass, outer http.Handler) {
 	prepend(e, func(next echo.HandlerFunc) echo.HandlerFunc {
-		return func(c *echo.Context) error {
-			if pass.IsNeeded(c.Request()) {
-				w := c.Response()
-				if response, ok := w.(*echo.Response); ok { // the second pass adds its own
-					w = response.ResponseWriter
-				}
-				outer.ServeHTTP(w, c.Request())
-				return nil
-			}
+		inner := withOwnContext(func(c *echo.Context) error {
 			ctx := c.Request().Context()
 			c.Set(entry.ContextName, ctx)
 			err := next(c)
@@ -112,8 +104,48 @@ func wrapEcho(e *echo.Echo, pass *entry.SecondPass, outer http.Handler) {
 				runtime.RecordError(ctx, err)
 			}
 			return err
+		})
+		return func(c *echo.Context) error {
+			if !pass.IsNeeded(c.Request()) {
+				return inner(c)
+			}
+			outer.ServeHTTP(plainWriter(c), c.Request())
+			return nil
 		}
 	})
+}
+
+// plainWriter returns c's writer without Echo's wrapper, because a new context adds its own.
+func plainWriter(c *echo.Context) http.ResponseWriter {
+	if response, ok := c.Response().(*echo.Response); ok {
+		return response.ResponseWriter
+	}
+	return c.Response()
+}
+
+// withOwnContext replaces a context from Echo's pool with a new one; see entry.StopContextReuse.
+func withOwnContext(next echo.HandlerFunc) echo.HandlerFunc {
+	return func(c *echo.Context) error {
+		if c.Get(entry.ContextName) != nil {
+			return next(c)
+		}
+		c = c.Echo().NewContext(c.Request(), plainWriter(c))
+		c.Response().(*echo.Response).Status = http.StatusOK // the default of a reused context
+		c.Set(entry.ContextName, true)
+		if err := next(c); err != nil {
+			c.Echo().HTTPErrorHandler(c, err)
+		}
+		return nil
+	}
+}
+
+// stopContextReuse implements entry.Adapter.
+func stopContextReuse(router http.Handler) bool {
+	e, ok := router.(*echo.Echo)
+	if ok {
+		prepend(e, withOwnContext)
+	}
+	return ok
 }
 
 // prepend installs middleware ahead of everything else, because the application may already have

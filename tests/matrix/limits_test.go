@@ -301,14 +301,6 @@ var limits = []*limit{
 		},
 	},
 	{
-		reason: "transaction middleware before the guard rolls back after a disconnect, and no load can show that for a staged table",
-		harm:   falseSuccess, mayExceedControl: true,
-		witness: "http/hooks/tx-before-router-stock-pool1/stage-table/java1.12/disconnect-after/rival-commits",
-		covers: func(c cell) bool {
-			return c.backend.tx.side == beforeGuard && c.backend.isStock && c.op.name == "stage-table" && c.fault.name == "disconnect-after"
-		},
-	},
-	{
 		reason: "a gateway repeats an applied commit with a registered step; PyIceberg would recover from its rejection, but gets an unknown state",
 		harm:   blocked, mayExceedControl: true,
 		witness: "echo5/hooks/pre-stock/registered-append/pyiceberg/gateway-repeats-after/token-expires",

@@ -6,7 +6,8 @@ import (
 	"sync/atomic"
 )
 
-// ContextName is the key under which a router's own context stores the context of a second pass.
+// ContextName is the key under which a router's own context stores the context of a second pass,
+// or true if there is none. It is set only in contexts that the router won't reuse.
 const ContextName = "onceberg.context"
 
 type passedKey struct{}

@@ -2,7 +2,8 @@
 // importing any of them. ".ci/run library" tests it against these versions:
 //
 //   - chi v5.5.0: the name of its context key
-//   - Echo v4 and v5, as pinned in go.mod: the field that holds a context's values
+//   - Echo v4 and v5, as pinned in go.mod: the field that holds a context's values, and ServeHTTP
+//     on the call stack
 //   - Fiber v2.52.16 and v3.7.0: the name of the function in adaptor.HTTPMiddleware
 //   - Gin v1.12.0: its writer's Written method
 package routers
@@ -113,12 +114,34 @@ func IsFiberMiddleware() bool {
 	var callers [6]uintptr // kept small, because Echo applies middleware on every request
 	return slices.ContainsFunc(callers[:runtime.Callers(3, callers[:])], func(pc uintptr) bool {
 		caller := runtime.FuncForPC(pc - 1)
-		if !strings.Contains(caller.Name(), ".HTTPMiddleware.") {
-			return false
-		}
-		file, _ := caller.FileLine(pc - 1)
-		return strings.Contains(file, "gofiber/")
+		return strings.Contains(caller.Name(), ".HTTPMiddleware.") && isInModule(caller, pc-1, "gofiber/")
 	})
+}
+
+// HasLeftEchoGoroutine reports whether the caller runs among Echo's middleware, but not on the
+// goroutine of Echo's ServeHTTP, as it does behind middleware.Timeout. isInEcho is true if the
+// caller knows the first part, which the stack may not show.
+//
+// The response writer's type can't show that: it is the same behind an http.TimeoutHandler around
+// the whole Echo, which is safe, and any middleware can hide it.
+func HasLeftEchoGoroutine(isInEcho bool) bool {
+	var callers [256]uintptr
+	count := runtime.Callers(2, callers[:])
+	if count == len(callers) { // the outermost frames are missing
+		return false
+	}
+	for i := count - 1; i >= 0; i-- {
+		if frame := runtime.FuncForPC(callers[i] - 1); isInModule(frame, callers[i]-1, "labstack/echo") {
+			return !strings.HasSuffix(frame.Name(), ".(*Echo).ServeHTTP")
+		}
+	}
+	return isInEcho
+}
+
+// isInModule tests a function's file, because an inlined closure is named after its caller's package.
+func isInModule(f *runtime.Func, pc uintptr, module string) bool {
+	file, _ := f.FileLine(pc)
+	return strings.Contains(file, module)
 }
 
 // sharedWriter is the writer of a router such as Gin, whose handlers get it from the router's own

@@ -1,0 +1,238 @@
+package middleware
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	echo4 "github.com/labstack/echo/v4"
+	middleware4 "github.com/labstack/echo/v4/middleware"
+	echo5 "github.com/labstack/echo/v5"
+	middleware5 "github.com/labstack/echo/v5/middleware"
+
+	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/runtime/codec"
+	"github.com/onceberg/onceberg/runtime/echov4"
+	"github.com/onceberg/onceberg/runtime/echov5"
+)
+
+// Timeout middleware returns on a disconnect too, and Echo then reuses the context of a handler that
+// the guard keeps running.
+
+// timedEcho is an Echo application of either version, whose middleware times out after ten seconds.
+type timedEcho struct {
+	http.Handler
+	// add passes a route's handler a function that returns its context's current writer and request.
+	add     func(method, path string, h func(current) error, guard *runtime.Guard)
+	protect func(*runtime.Guard)
+	mount   func([]codec.Route)
+}
+
+type current func() (http.ResponseWriter, *http.Request)
+
+func newTimedEcho(name string, op *runtime.Operation) timedEcho {
+	timeout := func(next http.Handler) http.Handler { return http.TimeoutHandler(next, 10*time.Second, "") }
+	operations := []*runtime.Operation{op}
+	if name == "echo5" {
+		e := echo5.New()
+		e.Use(echo5.WrapMiddleware(timeout))
+		return timedEcho{e, func(method, path string, h func(current) error, guard *runtime.Guard) {
+			e.Add(method, path, func(c *echo5.Context) error {
+				return h(func() (http.ResponseWriter, *http.Request) { return c.Response(), c.Request() })
+			}, echov5.Middleware(guard, operations))
+		}, func(g *runtime.Guard) { echov5.Protect(e, g, op) }, func(routes []codec.Route) { echov5.Mount(e, e.Group(""), routes) }}
+	}
+	e := echo4.New()
+	if name == "echo4" {
+		e.Use(echo4.WrapMiddleware(timeout))
+	} else {
+		e.Use(middleware4.TimeoutWithConfig(middleware4.TimeoutConfig{Timeout: 10 * time.Second})) //nolint:staticcheck // still in use
+	}
+	return timedEcho{e, func(method, path string, h func(current) error, guard *runtime.Guard) {
+		e.Add(method, path, func(c echo4.Context) error {
+			return h(func() (http.ResponseWriter, *http.Request) { return c.Response(), c.Request() })
+		}, echov4.Middleware(guard, operations))
+	}, func(g *runtime.Guard) { echov4.Protect(e, g, op) }, func(routes []codec.Route) { echov4.Mount(e, e.Group(""), routes) }}
+}
+
+// signIn takes d unless its context ends first, and then sets a cookie.
+func signIn(d time.Duration) func(current) error {
+	return func(now current) error {
+		_, r := now()
+		select {
+		case <-r.Context().Done():
+			<-time.After(time.Millisecond) // to roll back
+			return r.Context().Err()
+		case <-time.After(d):
+		}
+		w, _ := now()
+		w.Header().Set("Set-Cookie", "session=ann")
+		_, err := io.WriteString(w, `{"user":"ann"}`)
+		return err
+	}
+}
+
+// timedServer serves op with h, in the given setup.
+func timedServer(e timedEcho, setup string, guard *runtime.Guard, op *runtime.Operation, h func(current) error) http.Handler {
+	generated := func() http.Handler {
+		return guard.Handler(op, op.Path, func(w http.ResponseWriter, r *http.Request) error {
+			return h(func() (http.ResponseWriter, *http.Request) { return w, r })
+		})
+	}
+	switch setup {
+	case "Mount":
+		e.mount([]codec.Route{{Operation: op, Path: op.Path, Handler: generated()}})
+		return e
+	case "Echo's Protect":
+		e.protect(guard)
+		e.add(op.Method, op.Path, h, nil)
+		return e
+	case "generated handler":
+		handler := generated()
+		e.add(op.Method, op.Path, func(now current) error { handler.ServeHTTP(now()); return nil }, nil)
+	case "Protect before Mount":
+		routes := []codec.Route{{Operation: op, Path: op.Path, Handler: generated()}}
+		server := runtime.Protect(e.Handler, guard, op)
+		e.mount(routes)
+		return server
+	case "hidden Echo":
+		e.add(op.Method, op.Path, h, guard)
+		return runtime.Protect(http.StripPrefix("", e), guard, op)
+	default:
+		e.add(op.Method, op.Path, h, guard)
+	}
+	return runtime.Protect(e.Handler, guard, op)
+}
+
+func TestHandlerBehindTimeoutKeepsItsEchoContext(t *testing.T) {
+	t.Parallel()
+	order := keyed(http.MethodPost, "/orders", http.StatusOK, nil)
+	order.CheckKey = func(string) error { return nil }
+	operations := map[string]*runtime.Operation{"Iceberg": keyed(http.MethodPost, "/v1/namespaces", http.StatusOK, nil), "shop": order}
+	for _, name := range []string{"echo4", "echo4 with Timeout", "echo5"} {
+		for _, setup := range []string{"Middleware", "Echo's Protect", "Mount", "Protect before Mount", "generated handler", "hidden Echo"} {
+			for api, op := range operations {
+				for _, request := range []string{"keyed disconnect", "keyed timeout", "keyless disconnect", "keyless timeout"} {
+					t.Run(fmt.Sprint(name, "/", setup, "/", api, "/", request), func(t *testing.T) {
+						synctest.Test(t, func(t *testing.T) { testContextIsKept(t, newTimedEcho(name, op), setup, op, request) })
+					})
+				}
+			}
+		}
+	}
+}
+
+func testContextIsKept(t *testing.T, e timedEcho, setup string, op *runtime.Operation, request string) {
+	e.add(http.MethodGet, "/news", func(now current) error {
+		<-time.After(9 * time.Second)
+		w, r := now()
+		_, err := io.WriteString(w, "news for "+r.Header.Get("Authorization"))
+		return err
+	}, nil)
+	e.add(http.MethodGet, "/*", func(now current) error { // a catalog's replay needs listNamespaces
+		w, _ := now()
+		_, err := io.WriteString(w, `{"namespaces":[]}`)
+		return err
+	}, nil)
+	ctx, disconnect := context.WithCancel(t.Context())
+	defer disconnect()
+	duration := time.Minute
+	if strings.HasSuffix(request, "disconnect") {
+		duration = 2 * time.Second
+		time.AfterFunc(time.Second, disconnect)
+	}
+	server := timedServer(e, setup, guardOn(t, newRecords(t), runtime.Config{}), op, signIn(duration))
+	key := newKey()
+	r := httptest.NewRequestWithContext(ctx, op.Method, op.Path, strings.NewReader(requestBody))
+	r.Header.Set("Authorization", "ann")
+	if strings.HasPrefix(request, "keyed") {
+		r.Header.Set("Idempotency-Key", key)
+	}
+
+	first := serve(server, r)
+	sent := first.Body.String()
+	if isRefused := strings.Contains(sent, "misconfigured"); isRefused != (setup == "hidden Echo") {
+		t.Errorf("the first request got %d %s", first.Code, sent)
+	}
+	other := send(server, "GET /news", "", "Authorization", "bob")
+	if other.Code != 200 || other.Body.String() != "news for bob" || other.Header().Get("Set-Cookie") != "" {
+		t.Errorf("another client got %d %v %s", other.Code, other.Header(), other.Body)
+	}
+	<-time.After(2 * time.Minute)
+	if first.Body.String() != sent {
+		t.Errorf("the finished response became %s", first.Body)
+	}
+	if request == "keyed disconnect" && setup != "hidden Echo" {
+		wantResponse(t, send(server, op.Method+" "+op.Path, key, "Authorization", "ann"), 200, `{"user":"ann"}`, true)
+	}
+}
+
+// opaqueWriter hides the writer that it wraps.
+type opaqueWriter struct{ http.ResponseWriter }
+
+func TestTimeoutInUnreachableEcho(t *testing.T) {
+	t.Parallel()
+	timeout := func(next http.Handler) http.Handler { return http.TimeoutHandler(next, time.Minute, "") }
+	hide := echo4.WrapMiddleware(func(next http.Handler) http.Handler {
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { next.ServeHTTP(opaqueWriter{w}, r) })
+	})
+	handwritten := func(next echo4.HandlerFunc) echo4.HandlerFunc {
+		return func(c echo4.Context) error {
+			ctx, cancel := context.WithTimeout(c.Request().Context(), time.Minute)
+			defer cancel()
+			c.SetRequest(c.Request().WithContext(ctx))
+			done := make(chan error, 1)
+			go func() { done <- next(c) }()
+			select {
+			case err := <-done:
+				return err
+			case <-ctx.Done():
+				return ctx.Err()
+			}
+		}
+	}
+	for name, test := range map[string]struct {
+		middleware                   []echo4.MiddlewareFunc
+		protectsOtherEcho, isRefused bool
+	}{
+		"only around the Echo":        {},
+		"ContextTimeout":              {middleware: []echo4.MiddlewareFunc{middleware4.ContextTimeout(time.Minute)}},
+		"TimeoutHandler":              {middleware: []echo4.MiddlewareFunc{echo4.WrapMiddleware(timeout)}, isRefused: true},
+		"behind an opaque writer":     {middleware: []echo4.MiddlewareFunc{echo4.WrapMiddleware(timeout), hide}, isRefused: true},
+		"handwritten":                 {middleware: []echo4.MiddlewareFunc{handwritten}, isRefused: true},
+		"with a guard that is shared": {middleware: []echo4.MiddlewareFunc{handwritten}, protectsOtherEcho: true, isRefused: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			guard, op, runs := guardOn(t, newRecords(t), runtime.Config{}), keyed(http.MethodPost, "/v1/namespaces", http.StatusOK, nil), 0
+			if test.protectsOtherEcho {
+				echov4.Protect(echo4.New(), guard, op)
+			}
+			e := echo4.New()
+			e.POST(op.Path, func(c echo4.Context) error {
+				runs++
+				return c.String(200, "{}")
+			}, append(test.middleware, echov4.Middleware(guard, []*runtime.Operation{op}))...)
+
+			got := send(runtime.Protect(timeout(e), guard, op), "POST /v1/namespaces", newKey())
+			if !test.isRefused {
+				wantResponse(t, got, 200, "{}", false)
+			} else if got.Code != 500 || runs != 0 || !strings.Contains(got.Body.String(), "ContextTimeout") {
+				t.Errorf("got %d %s after %d runs, want a refusal that names the remedy", got.Code, got.Body, runs)
+			}
+		})
+	}
+
+	t.Run("Echo 5 with ContextTimeout", func(t *testing.T) {
+		guard, op := guardOn(t, newRecords(t), runtime.Config{}), keyed(http.MethodPost, "/v1/namespaces", http.StatusOK, nil)
+		e := echo5.New()
+		e.Use(middleware5.ContextTimeout(time.Minute), echov5.Middleware(guard, []*runtime.Operation{op}))
+		e.POST(op.Path, func(c *echo5.Context) error { return c.String(200, "{}") })
+		wantResponse(t, send(runtime.Protect(timeout(e), guard, op), "POST /v1/namespaces", newKey()), 200, "{}", false)
+	})
+}
