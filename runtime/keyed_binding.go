@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/onceberg/onceberg/runtime/internal/binding"
+	"github.com/onceberg/onceberg/runtime/internal/identity"
 	"github.com/onceberg/onceberg/runtime/internal/outcome"
 	"github.com/onceberg/onceberg/store"
 )
@@ -151,9 +152,18 @@ func (k *keyedRequest) secret() binding.Secret {
 }
 
 // keyedCredentials stands for the caller's credentials in the readable part of a record.
-func (k *keyedRequest) keyedCredentials() []string {
-	if len(k.caller.Credentials()) == 0 {
+func (k *keyedRequest) keyedCredentials(credentials []string) []string {
+	if len(credentials) == 0 {
 		return nil
 	}
-	return []string{k.secret().Sum("credentials", k.caller.Credentials()...).String()}
+	return []string{k.secret().Sum("credentials", credentials...).String()}
+}
+
+// comparedCredentials returns the credentials that a retry without a principal must repeat. They
+// include trackers' cookies unless the key is random, because guests may share any other key.
+func (k *keyedRequest) comparedCredentials() []string {
+	if k.state.op.CheckKey != nil && k.proofRequest("").HasRandomKey() {
+		return identity.WithoutTrackers(k.caller.Credentials())
+	}
+	return k.caller.Credentials()
 }

@@ -213,7 +213,7 @@ func (k *keyedRequest) newNote(a *attempt) (note outcome.Note) {
 		return note
 	}
 	note.WasAnonymous = k.caller.LacksRequiredAuth()
-	if credentials := k.caller.Credentials(); len(credentials) > 0 {
+	if credentials := k.comparedCredentials(); len(credentials) > 0 {
 		note.Credentials = k.digest(credentials...)
 	}
 	if name := a.principal.Name(); name != "" {

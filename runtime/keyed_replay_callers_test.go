@@ -50,6 +50,87 @@ func TestAuthorizeWithoutPrincipalComparesCredentials(t *testing.T) {
 	wantStatuses(t, withAuthorize, created, []string{"ann", "bob", "ann"}, 201, 500, 201)
 }
 
+func TestShortKeyAloneIsRefused(t *testing.T) {
+	t.Parallel()
+	guest := runtime.WithPrincipal(context.Background(), "guest")
+	for name, test := range map[string]struct {
+		r            request
+		isSingleUser bool
+		want         int
+	}{
+		"guest":                {r: request{key: "1"}, want: 400},
+		"quoted key":           {r: request{key: `"01JGZ8V5Q4M7XK2"`}, want: 400},
+		"few characters":       {r: request{key: "注文番号一二三四"}, want: 400},
+		"placeholder":          {r: request{key: "1", ctx: guest, header: bearer("a")}, want: 400},
+		"unrecognized token":   {r: request{key: "1", header: http.Header{"X-Badge": {"a"}}}, want: 400},
+		"long key":             {r: request{key: "01JGZ8V5Q4M7XK2R"}, want: 200},
+		"token":                {r: request{key: "1", header: bearer("a")}, want: 200},
+		"password":             {r: request{key: "1", body: `{"password":"tea"}`}, want: 200},
+		"principal":            {r: request{key: "1", ctx: runtime.WithPrincipal(context.Background(), "ann")}, want: 200},
+		"server without users": {r: request{key: "1"}, isSingleUser: true, want: 200},
+	} {
+		t.Run(name, func(t *testing.T) {
+			server := guarded(t, func(cfg *runtime.Config) { cfg.SingleUser = test.isSingleUser }, respondWith(200, `{"id":1}`), placeOrder)
+			test.r.path = placeOrder.Path
+			for range 2 {
+				if got := server.send(test.r); got.Code != test.want {
+					t.Errorf("got %d %s, want %d", got.Code, got.Body, test.want)
+				}
+			}
+			server.wantRuns(map[int]int64{200: 1}[test.want])
+		})
+	}
+}
+
+// Earlier releases accepted such keys, as SingleUser does, and a 400 would deny an applied request.
+func TestShortKeyWithRecordIsReplayed(t *testing.T) {
+	t.Parallel()
+	created := respondWith(200, `{"id":1}`)
+	earlier := guarded(t, func(cfg *runtime.Config) { cfg.SingleUser = true }, created, placeOrder)
+	earlier.send(request{path: placeOrder.Path, key: "1"}).want(200, `{"id":1}`)
+
+	server := newServerWithStore(t, earlier.store, created).serveOnly(placeOrder)
+	server.send(request{path: placeOrder.Path, key: "1"}).wantReplay(200, `{"id":1}`)
+	got := server.send(request{path: placeOrder.Path, key: "2"})
+	if log := server.log.String(); !strings.Contains(got.Body.String(), "16 characters") || !strings.Contains(log, "Config.SingleUser") {
+		t.Errorf("got %d %s and the log %s, want the remedies of the client and the server", got.Code, got.Body, log)
+	}
+	server.wantRuns(0)
+}
+
+func TestRetryNeedNotRepeatTrackers(t *testing.T) {
+	t.Parallel()
+	reconciling := func(cfg *runtime.Config) {
+		cfg.Reconcile = func(context.Context, *runtime.Request) (runtime.ReconcileResult, any, error) {
+			return runtime.ReconcileApplied, map[string]int{"id": 1}, nil
+		}
+	}
+	for name, test := range map[string]struct {
+		key, first, retry string
+		isAnswered        bool
+	}{
+		"changed trackers": {newKey(), "_ga=1; shop=a; AWSALB=1", "shop=a; AWSALB=2", true},
+		"only trackers":    {newKey(), "_ga=1", "_ga=2", true},
+		"other session":    {newKey(), "_ga=1; shop=a", "_ga=1; shop=b", false},
+		"signed out":       {newKey(), "_ga=1; shop=a", "_ga=1", false},
+		"counter as a key": {"order-0000000001", "_ga=1", "_ga=2", false},
+	} {
+		for outcome, status := range map[string]int{"stored": 200, "reconciled": 502} {
+			t.Run(name+", "+outcome, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					server := guarded(t, reconciling, respondWith(status, `{"id":1}`), placeOrder)
+					server.send(request{path: placeOrder.Path, key: test.key, header: http.Header{"Cookie": {test.first}}})
+					got := server.send(request{path: placeOrder.Path, key: test.key, header: http.Header{"Cookie": {test.retry}}})
+					if (got.Code == 200) != test.isAnswered {
+						t.Errorf("the retry got %d %s", got.Code, got.Body)
+					}
+					server.wantRuns(1)
+				})
+			})
+		}
+	}
+}
+
 func TestAuthenticationBehindTheGuardGetsNoReplay(t *testing.T) {
 	t.Parallel()
 	authenticated := func(w http.ResponseWriter, r *http.Request) {
@@ -74,7 +155,10 @@ func TestPlaceholderPrincipalGetsNoReplay(t *testing.T) {
 			server.http = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				inner.ServeHTTP(w, r.WithContext(runtime.WithPrincipal(r.Context(), "guest")))
 			})
-			if first, retry := server.send(orderAs("ann")), server.send(orderAs("bob")); first.Code != 201 || retry.Code != want {
+			ann, bob := orderAs("ann"), orderAs("bob")
+			ann.key = newKey()
+			bob.key = ann.key
+			if first, retry := server.send(ann), server.send(bob); first.Code != 201 || retry.Code != want {
 				t.Errorf("authenticated as %s: got %d and %d, want 201 and %d", user, first.Code, retry.Code, want)
 			}
 		})
@@ -201,8 +285,9 @@ func TestHeadersThatMiddlewareRemovesStillCount(t *testing.T) {
 				r.Header.Del(header)
 				next.ServeHTTP(w, r)
 			}), server.guard, placeOrder)
+			key := newKey()
 			as := func(value string) *response {
-				return server.send(request{path: placeOrder.Path, key: "order-1", header: http.Header{header: {value}}})
+				return server.send(request{path: placeOrder.Path, key: key, header: http.Header{header: {value}}})
 			}
 			as("ann").want(201, "{}")
 			if got := as("bob"); got.Code != want {

@@ -371,7 +371,7 @@ func TestHookReturnsNilPointer(t *testing.T) {
 					runtime.SetStatus(r.Context(), test.status)
 					return codec.RespondNullable(w, r, op, test.result)
 				})
-				r := request{path: op.Path, key: "take-1"}
+				r := request{path: op.Path, key: newKey()}
 				server.send(r)
 				got := server.send(r)
 				if body := strings.TrimSpace(got.Body.String()); got.Code != test.wantStatus || got.Code != 500 && body != test.wantBody {

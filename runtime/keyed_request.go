@@ -5,11 +5,14 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/onceberg/onceberg/internal/database/rollback"
 	"github.com/onceberg/onceberg/internal/wait"
 	"github.com/onceberg/onceberg/internal/wire/keytime"
+	"github.com/onceberg/onceberg/internal/wire/secretname"
 	"github.com/onceberg/onceberg/runtime/internal/binding"
 	"github.com/onceberg/onceberg/runtime/internal/outcome"
 	"github.com/onceberg/onceberg/runtime/internal/recovery"
@@ -92,8 +95,8 @@ func (k *keyedRequest) serveKeyed() error {
 	if !state.isIceberg && len(k.w.Header()) > 0 {
 		k.preset = k.w.Header().Clone()
 	}
-	if state.op.needsPrincipal() && Principal(k.r.Context()) == "" {
-		k.history.NoteCaller(k.keyedCredentials())
+	if state.op.needsPrincipal() && Principal(k.r.Context()) == "" && !g.cfg.SingleUser {
+		k.history.NoteCaller(k.keyedCredentials(k.comparedCredentials()))
 	}
 
 	// DuckDB's commits get their key from the proxy, and may be resent without it.
@@ -158,7 +161,7 @@ func (k *keyedRequest) runOrAwaitDuplicate() error {
 		}
 	}
 
-	if done, err := k.checkStaleKey(); done {
+	if done, err := k.checkNewKey(); done {
 		return err
 	}
 	if k.g.transactional == nil && k.state.rule() != nil && !k.keyPredatesGuard() {
@@ -332,11 +335,12 @@ func (k *keyedRequest) handleStoreError(err error) error {
 	return k.runWithoutKey()
 }
 
-// checkStaleKey rejects the request if its key is too old to have a record and Config.StaleKey is
-// StaleKeyReject. done is true if the request has ended, which includes running the handler without
-// a record because the store failed.
-func (k *keyedRequest) checkStaleKey() (done bool, err error) {
-	if k.g.cfg.StaleKey != StaleKeyReject || k.isKeyFresh() {
+// checkNewKey rejects a key that is guessable, or too old under StaleKeyReject. A key with a record
+// passes, because its request may have been applied, perhaps by an earlier release. done is true if
+// the request has ended, which includes running the handler without a record because the store failed.
+func (k *keyedRequest) checkNewKey() (done bool, err error) {
+	isStale := k.g.cfg.StaleKey == StaleKeyReject && !k.isKeyFresh()
+	if !isStale && !k.isGuessable() {
 		return false, nil
 	}
 	record, err := k.g.keys.Load(k.r.Context(), k.key.Claim.Key)
@@ -345,6 +349,11 @@ func (k *keyedRequest) checkStaleKey() (done bool, err error) {
 	}
 	if record != nil {
 		return false, nil
+	}
+	if !isStale {
+		k.observe(EventInvalidKey)
+		return true, withReason("short-key", Errorf(http.StatusBadRequest, "",
+			"%s must be a random value of at least %d characters, such as a UUID", k.state.op.KeyHeader, secretname.MinTokenLength))
 	}
 	k.observe(EventStaleKey)
 	message := fmt.Sprintf("%s is older than %s, and its record has expired; check whether the request was applied before sending it with a new key",
@@ -356,6 +365,17 @@ func (k *keyedRequest) checkStaleKey() (done bool, err error) {
 		return true, stateUnknownError("stale-key", message, nil)
 	}
 	return true, withReason("stale-key", Errorf(http.StatusBadRequest, "", "%s", message))
+}
+
+// isGuessable reports whether a stranger could repeat the request by chance, because only a short key
+// identifies its sender. The guard doesn't compare the tokens of a principal such as "guest".
+func (k *keyedRequest) isGuessable() bool {
+	if utf8.RuneCountInString(strings.Trim(k.state.sentKeys[0], `"`)) >= secretname.MinTokenLength || k.g.cfg.SingleUser {
+		return false
+	}
+	request, credentials := k.proofRequest(""), k.proofCredentials()
+	hasComparedToken := request.Principal == "" && credentials.HasAny
+	return !request.IsSignedIn() && !hasComparedToken && !request.HasProof(credentials)
 }
 
 // keyAge returns the time since the key was created, or zero if the key has no timestamp.

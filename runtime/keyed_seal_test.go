@@ -254,6 +254,7 @@ func TestWhoGetsSealedResponse(t *testing.T) {
 	t.Parallel()
 	const password, token = `{"user":{"password":"tea"}}`, `{"refresh_token":"0123456789abcdef"}`
 	const pin, code = `{"password":"123456"}`, `{"refresh_token":"A1B2C3"}`
+	const counter = "sign-up-00000001" // long enough to be accepted, but not random
 	tenant, language := http.Header{"X-Tenant": {"acme"}}, http.Header{"Cookie": {"lang=en"}}
 	as := func(principal string, header http.Header) request {
 		return request{ctx: runtime.WithPrincipal(context.Background(), principal), header: header}
@@ -278,7 +279,7 @@ func TestWhoGetsSealedResponse(t *testing.T) {
 		{"shared principal that the retry names", "", as("website", nil), request{user: "website"}, false},
 		{"shared principal and a cookie", "", as("website", language), as("website", language), false},
 		{"tenant as the principal", "", as("acme", tenant), as("acme", tenant), false},
-		{"guest with a spent token", "1", as("guest", bearer("a")), as("guest", bearer("a")), false},
+		{"guest with a spent token", counter, as("guest", bearer("a")), as("guest", bearer("a")), false},
 		{"other principal", "", request{user: "ann"}, request{user: "bob"}, false},
 		{"principal for an anonymous record", "", request{}, request{user: "bob"}, false},
 		{"same token", "", request{header: bearer("a")}, request{header: bearer("a")}, true},
@@ -290,12 +291,12 @@ func TestWhoGetsSealedResponse(t *testing.T) {
 		{"same password", "1", request{body: password}, request{body: password}, true},
 		{"undeclared password", "1", request{body: `{"password":"tea"}`}, request{body: `{"password":"tea"}`}, true},
 		{"abbreviated password", "", request{body: `{"pass":"tea"}`}, request{body: `{"pass":"tea"}`}, true},
-		{"day pass and a guessable key", "1", request{body: `{"pass":"day"}`}, request{body: `{"pass":"day"}`}, false},
+		{"day pass and a guessable key", counter, request{body: `{"pass":"day"}`}, request{body: `{"pass":"day"}`}, false},
 		{"other password", "1", request{body: password}, request{body: `{"user":{"password":"coffee"}}`}, false},
 		{"numeric password", "", request{body: pin}, request{body: pin}, false},
 		{"one-time code", "", request{body: code}, request{body: code}, false},
 		{"refresh", "", request{body: token}, request{body: token}, true},
-		{"refresh with a guessable key", "1", request{body: token}, request{body: token}, false},
+		{"refresh with a guessable key", counter, request{body: token}, request{body: token}, false},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()

@@ -162,8 +162,8 @@ func TestNonIcebergOperationRunsOnce(t *testing.T) {
 			return io.ErrUnexpectedEOF
 		})
 		const failure = `{"error":{"message":"Internal server error","type":"InternalServerException","code":500}}`
-		wantResponse(t, send(server, "POST /orders", "order-1"), 500, failure, false)
-		wantError(t, send(server, "POST /orders", "order-1"), 500, runtime.TypeStateUnknown)
+		wantResponse(t, send(server, "POST /orders", "V1StGXR8Z5jdHi6B"), 500, failure, false)
+		wantError(t, send(server, "POST /orders", "V1StGXR8Z5jdHi6B"), 500, runtime.TypeStateUnknown)
 		if orders != 1 {
 			t.Errorf("%d orders, want 1", orders)
 		}

@@ -39,8 +39,8 @@ func TestOtherAPIReplaysRejectionThatIgnoredBody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		guard := newGuard(t, runtime.Config{Mode: runtime.ModeTransactional})
 		server := runtime.Middleware(guard, shopOperations("POST", "/orders"))(statusHandler(412))
-		wantResponse(t, send(server, "POST /orders", "order-1"), 412, "", false)
-		wantResponse(t, send(server, "POST /orders", "order-1"), 412, "", true)
+		wantResponse(t, send(server, "POST /orders", "V1StGXR8Z5jdHi6B"), 412, "", false)
+		wantResponse(t, send(server, "POST /orders", "V1StGXR8Z5jdHi6B"), 412, "", true)
 	})
 }
 

@@ -44,6 +44,13 @@ var (
 	countHeader   = regexp.MustCompile(`(?i)(s|count|remaining|used|limit|reset|ttl|expires|expires-in|expiry|timeout|age)$`)
 )
 
+var tracker = regexp.MustCompile(`^(_(ga|gid|gat|gcl|fbp|clck|clsk|uetsid|uetvid|dd_s|pk|hp2)[=_.]|_hj|__utm|__hs|` +
+	`__cf_bm=|_cfuvid=|AWSALB(TG)?(CORS)?=|AMP_|ajs_|mp_\w+_mixpanel=|ph_\w+_posthog=|OptanonConsent=)`)
+
+// IsTracker reports whether a cookie, given as name=value, belongs to a well-known analytics script or
+// load balancer.
+func IsTracker(cookie string) bool { return tracker.MatchString(cookie) }
+
 // IsSession reports whether a cookie or header is named like those of session middleware.
 func IsSession(name string) bool { return sessionName.MatchString(name) }
 

@@ -24,6 +24,18 @@ func TestIsProperty(t *testing.T) {
 	}
 }
 
+func TestIsTracker(t *testing.T) {
+	t.Parallel()
+	for cookie, want := range map[string]bool{
+		"_ga=1": true, "_ga_A1=1": true, "AWSALB=1": true, "AWSALBCORS=1": true, "__cf_bm=1": true,
+		"shop=_ga=1": false, "_gallery=1": false, "_oauth2_proxy=1": false, "AWSALBAuthNonce=1": false,
+	} {
+		if got := secretname.IsTracker(cookie); got != want {
+			t.Errorf("IsTracker(%q) = %t, want %t", cookie, got, want)
+		}
+	}
+}
+
 func TestIsPassword(t *testing.T) {
 	t.Parallel()
 	for name, want := range map[string]bool{

@@ -46,6 +46,11 @@ func (c *Caller) Credentials() []string {
 	return credentials
 }
 
+// Matches reports whether stored is the digest of the caller's credentials, with or without trackers.
+func (c *Caller) Matches(stored string, digest func(...string) string) bool {
+	return stored == digest(c.Credentials()...) || stored == digest(identity.WithoutTrackers(c.Credentials())...)
+}
+
 // declaredCredentials returns the request's values for the spec's security schemes.
 func (c *Caller) declaredCredentials() (credentials []string) {
 	for _, field := range c.Schemes {

@@ -40,6 +40,25 @@ func Credentials(r *http.Request) (credentials []string) {
 	return credentials
 }
 
+// WithoutTrackers returns credentials without the cookies that scripts and load balancers keep changing.
+// Any other cookie may be a session, whatever its name.
+func WithoutTrackers(credentials []string) (rest []string) {
+	for _, credential := range credentials {
+		if header, isCookie := strings.CutPrefix(credential, "cookie\n"); isCookie {
+			cookies := strings.FieldsFunc(header, func(r rune) bool { return r == ';' || r == '\n' })
+			for i, cookie := range cookies {
+				cookies[i] = strings.TrimSpace(cookie)
+			}
+			if cookies = slices.DeleteFunc(cookies, secretname.IsTracker); len(cookies) == 0 {
+				continue
+			}
+			credential = "cookie\n" + strings.Join(cookies, "; ")
+		}
+		rest = append(rest, credential)
+	}
+	return rest
+}
+
 // Tokens returns the client certificate, and the headers, query parameters and cookies that are
 // named like a secret credential. The result must not be stored, even as a fast hash.
 func Tokens(r *http.Request) (tokens []string) {

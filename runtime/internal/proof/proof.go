@@ -93,7 +93,7 @@ func (r *Request) hasNewToken(address string) bool {
 // signsIn reports whether an undeclared header probably signs the caller in. If the caller is
 // already signed in, it is probably from middleware that renews its token, and will send it again.
 func (r *Request) signsIn(name string, values []string) bool {
-	return !r.isSignedIn() && secretname.IsTokenHeader(name) && r.mayBeSecret(name, values)
+	return !r.IsSignedIn() && secretname.IsTokenHeader(name) && r.mayBeSecret(name, values)
 }
 
 // isNeededCookie reports whether a cookie is new, and either the spec declares it or it signs the
@@ -103,12 +103,12 @@ func (r *Request) isNeededCookie(line string) bool {
 	cookie, err := http.ParseSetCookie(line)
 	switch {
 	case err != nil:
-		return !r.isSignedIn()
+		return !r.IsSignedIn()
 	case !r.IsNewCookie(line):
 		return false
 	case slices.Contains(r.Policy.SecretHeaders, "Set-Cookie"):
 		return true
-	case r.isSignedIn() || secretname.IsCSRF(cookie.Name):
+	case r.IsSignedIn() || secretname.IsCSRF(cookie.Name):
 		return false
 	}
 	return cookie.HttpOnly || secretname.IsSession(cookie.Name) || secretname.IsProperty([]byte(cookie.Name))

@@ -38,12 +38,12 @@ type Credentials struct {
 // HasProof reports whether the request has something that only its sender can repeat. The guard
 // compares a retry's tokens with a digest, and its query and body with the request's hash.
 func (r *Request) HasProof(credentials Credentials) bool {
-	if r.isSignedIn() && credentials.HasAny {
+	if r.IsSignedIn() && credentials.HasAny {
 		return true
 	}
 	// Without a principal, nothing has verified a token, which the first request may have spent or
 	// revoked. It therefore counts only together with a random key.
-	if credentials.HasDeclared && r.hasRandomKey() {
+	if credentials.HasDeclared && r.HasRandomKey() {
 		return true
 	}
 	isPasswordName := map[string]bool{} // a list repeats its names, and matching one is slow
@@ -51,7 +51,7 @@ func (r *Request) HasProof(credentials Credentials) bool {
 		if field.isElement || len(field.name) > maxNameLength {
 			continue
 		}
-		if r.hasRandomKey() && isLongToken(field.value) && r.isTokenName(field.name) {
+		if r.HasRandomKey() && isLongToken(field.value) && r.isTokenName(field.name) {
 			return true
 		}
 		if _, isKnown := isPasswordName[field.name]; !isKnown {
@@ -67,12 +67,14 @@ func (r *Request) HasProof(credentials Credentials) bool {
 // maxNameLength skips the "names" that come from parsing a file as a form.
 const maxNameLength = 200
 
-func (r *Request) isSignedIn() bool {
+// IsSignedIn reports whether the principal names a user, unlike "guest".
+func (r *Request) IsSignedIn() bool {
 	user := r.Principal[strings.LastIndexAny(r.Principal, "/:|")+1:] // without a prefix, as in "acme/ann"
 	return user != "" && !secretname.IsSharedPrincipal(user)
 }
 
-func (r *Request) hasRandomKey() bool {
+// HasRandomKey reports whether the client sent a UUIDv4 or UUIDv7.
+func (r *Request) HasRandomKey() bool {
 	version := r.Key[14]
 	return version == '4' || version == '7'
 }
@@ -83,7 +85,7 @@ func (r *Request) isTokenName(name string) bool {
 
 func (r *Request) isPasswordName(name string) bool {
 	if secretname.IsAmbiguousPassword(name) {
-		return r.hasRandomKey()
+		return r.HasRandomKey()
 	}
 	return slices.Contains(r.Passwords, name) || secretname.IsPassword(name)
 }

@@ -100,12 +100,24 @@ func TestReplayIdentifiesCaller(t *testing.T) {
 		r.Caller = &admission.Caller{RequiresAuth: true, Request: r.HTTP, Entered: r.HTTP}
 		equal(t, "action", checkReplayOf(r, 204, "", outcome.Note{WasAnonymous: true}).Action, verdict.Replay)
 	})
-	withCatalog(t, "only Authorize can check a refreshed token", func(t *testing.T, c *catalog) {
-		r := c.receive("updateTable", commit)
-		r.HTTP.Header.Set("Authorization", "Bearer alice-2")
-		replaceLoadsWithHooks(r)
-		equal(t, "action", checkReplay(r, tableAt("a", 2), outcome.Note{UUID: "a"}).Action, verdict.Replay)
-	})
+	for name, test := range map[string]struct {
+		agent        string
+		isSingleUser bool
+		want         verdict.Action
+	}{
+		"Authorize can't tell whose token it is": {want: verdict.StateUnknown},
+		"DuckDB still keeps its files":           {agent: duckDB, want: verdict.SucceedWithoutData},
+		"the server has no users":                {isSingleUser: true, want: verdict.Replay},
+	} {
+		withCatalog(t, name, func(t *testing.T, c *catalog) {
+			r := c.receive("updateTable", commit)
+			r.HTTP.Header.Set("Authorization", "Bearer bob")
+			r.HTTP.Header.Set("User-Agent", test.agent)
+			r.Settings.IsSingleUser = test.isSingleUser
+			replaceLoadsWithHooks(r)
+			equal(t, "action", checkReplay(r, tableAt("a", 2), outcome.Note{UUID: "a"}).Action, test.want)
+		})
+	}
 	withCatalog(t, "a refreshed token loads a namespace with the same properties", func(t *testing.T, c *catalog) {
 		const created = `{"namespace":["n"],"properties":{"owner":"alice"}}`
 		c.tables["/namespaces/n"] = created

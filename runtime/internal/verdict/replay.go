@@ -105,6 +105,7 @@ func OnReplay(f ReplayFacts) Verdict {
 	isForbidden := f.ReadStatus == http.StatusForbidden
 	isUnconfirmed := f.Read == ReadFailed || f.Read == ReadDenied || f.IsInconclusive || f.SkipsAuthentication
 	needsSuccess := f.AcceptsBareSuccess && isSuccess
+	revealsNothing := !f.HasData && !f.IsOpaque
 	hasDroppedObject := f.IsDelete && f.Status == http.StatusNoContent && f.Caller == FirstCaller
 	isObjectForbidden := f.Read == ReadDenied && isForbidden && f.ReadsObject
 	isTokenUnchecked := f.SkipsAuthentication || (f.HandlerMayAuthenticate && f.Read == ReadUnsupported && f.HasData)
@@ -131,9 +132,11 @@ func OnReplay(f ReplayFacts) Verdict {
 		f.Caller = NoCredentials
 		return f.withhold()
 
-	// The application's hook has authorized this retry.
-	case f.IsAuthorized:
+	// The application's hook has authorized this retry, but it can't tell whose response this is.
+	case f.IsAuthorized && (f.Caller == FirstCaller || revealsNothing):
 		return f.replay("authorized")
+	case f.IsAuthorized && needsSuccess: // its token may have been refreshed
+		return Verdict{Action: SucceedWithoutData, Reason: "success-without-read"}
 
 	// The subrequest neither allowed nor rejected the caller, and repeating it would give the same
 	// result.

@@ -123,6 +123,7 @@ func newGuard(s *settings.Settings, n *Node) (*runtime.Guard, error) {
 		Durable:           n.backend,
 		ConsistentReads:   true,
 		Authorize:         n.authorize(),
+		SingleUser:        s.Auth.Type == settings.AuthNone,
 		Lifetime:          i.KeyLifetime,
 		HideLifetime:      !s.AdvertisesKeys(),
 		Grace:             i.Grace,

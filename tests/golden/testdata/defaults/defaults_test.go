@@ -168,7 +168,7 @@ func TestErrors(t *testing.T) {
 	handler := Handler(API{Pay: func(context.Context, PayInput) error { runs++; return conflict }}, guard)
 	for range 2 {
 		w, r := httptest.NewRecorder(), httptest.NewRequest("POST", "/payments", strings.NewReader(`{"amount":1}`))
-		r.Header = http.Header{"Content-Type": {"application/json"}, "X-Idempotency-Key": {"payment-7"}}
+		r.Header = http.Header{"Content-Type": {"application/json"}, "X-Idempotency-Key": {"payment-00000007"}}
 		handler.ServeHTTP(w, r)
 		const want = `{"about":{"history":[],"paidAt":null},"history":[],"id":"7"}`
 		if w.Code != 409 || w.Header().Get("Payment-Id") != "7" || w.Body.String() != want || runs != 1 {
