@@ -249,7 +249,7 @@ func TestLostCommit(t *testing.T) {
 					runs++
 					sqlstore.OnRollback(ctx, func() { undone++ })
 					return successOutcome(), store.Commit, sqlstore.DB(ctx, remote.Base()).RunInTx(ctx, nil, func(ctx context.Context, tx bun.Tx) error {
-						sqlstore.OnCommit(ctx, func() { callbackErrors = append(callbackErrors, ctx.Err()) })
+						sqlstore.OnCommit(ctx, func(context.Context) { callbackErrors = append(callbackErrors, ctx.Err()) })
 						return deposit(ctx, tx, "a")
 					})
 				})

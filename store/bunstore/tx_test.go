@@ -71,11 +71,11 @@ func TestOnCommit(t *testing.T) {
 			step.claim.Token = store.NewToken()
 			_, err := s.Transact(t.Context(), step.claim, func(ctx context.Context) (store.Outcome, store.Decision, error) {
 				if last != nil {
-					sqlstore.OnCommit(last, func() { t.Error("OnCommit ran for a transaction that had rolled back") })
+					sqlstore.OnCommit(last, func(context.Context) { t.Error("OnCommit ran for a transaction that had rolled back") })
 				}
 				last = ctx
-				sqlstore.OnCommit(ctx, func() { panic("the commit must still succeed") })
-				sqlstore.OnCommit(ctx, func() {
+				sqlstore.OnCommit(ctx, func(context.Context) { panic("the commit must still succeed") })
+				sqlstore.OnCommit(ctx, func(ctx context.Context) {
 					if err := deposit(ctx, sqlstore.DB(ctx, s.Base()), "a"); err != nil {
 						t.Errorf("statement in the callback: %v", err)
 					}
@@ -88,7 +88,7 @@ func TestOnCommit(t *testing.T) {
 			}
 		}
 		for _, ctx := range []context.Context{last, t.Context()} {
-			sqlstore.OnCommit(ctx, func() { seen = append(seen, -1) })
+			sqlstore.OnCommit(ctx, func(context.Context) { seen = append(seen, -1) })
 		}
 		if want := []int{2, -1, -1}; !slices.Equal(seen, want) {
 			t.Errorf("callbacks saw the balances %v, want %v", seen, want)

@@ -37,7 +37,7 @@ func ExampleStore_Transact() {
 	}
 	createTable := func(ctx context.Context) (store.Outcome, store.Decision, error) {
 		sqlstore.OnRollback(ctx, func() { fmt.Println("delete the upload") })
-		sqlstore.OnCommit(ctx, func() { reloadCache(context.WithoutCancel(ctx)) })
+		sqlstore.OnCommit(ctx, reloadCache)
 		if _, err := sqlstore.DB(ctx, db).ExecContext(ctx, "INSERT OR IGNORE INTO tables VALUES ('orders')"); err != nil {
 			return store.Outcome{}, store.Abort, err
 		}

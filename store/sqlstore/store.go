@@ -118,4 +118,4 @@ func OnRollback(ctx context.Context, undo func()) bool { return bunstore.OnRollb
 
 // OnCommit registers a function that runs after the transaction in ctx has committed or, if there
 // is none, after the handler has succeeded; see [bunstore.OnCommit].
-func OnCommit(ctx context.Context, f func()) { bunstore.OnCommit(ctx, f) }
+func OnCommit(ctx context.Context, f func(context.Context)) { bunstore.OnCommit(ctx, f) }

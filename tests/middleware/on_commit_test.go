@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net/http"
 	"testing"
+	"time"
 
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/store/sqlstore"
@@ -28,10 +29,10 @@ func TestOnCommitWaitsForSuccess(t *testing.T) {
 			calls := 0
 			server := wrap(func(w http.ResponseWriter, r *http.Request) error {
 				last = r.Context()
-				sqlstore.OnCommit(last, func() { panic("the request must still succeed") })
-				sqlstore.OnCommit(last, func() {
+				sqlstore.OnCommit(last, func(context.Context) { panic("the request must still succeed") })
+				sqlstore.OnCommit(last, func(ctx context.Context) {
 					calls++
-					if err := last.Err(); err != nil {
+					if err := ctx.Err(); err != nil {
 						t.Errorf("%s: the callback's context is done: %v", name, err)
 					}
 				})
@@ -56,10 +57,32 @@ func TestOnCommitWaitsForSuccess(t *testing.T) {
 
 				// A goroutine may outlive the handler.
 				isCalled := false
-				sqlstore.OnCommit(last, func() { isCalled = true })
+				sqlstore.OnCommit(last, func(context.Context) { isCalled = true })
 				if isCalled != (test.wantCalls == 1) {
 					t.Errorf("%s, %v: a late callback ran: %t", name, request, isCalled)
 				}
+			}
+		}
+	})
+}
+
+// The handler's deferred cancel runs before the callback.
+func TestOnCommitOutlivesHandlersContext(t *testing.T) {
+	type tenantKey struct{}
+	forEachServer(t, runtime.Config{}, func(t *testing.T, wrap wrapper) {
+		var got context.Context
+		server := wrap(func(w http.ResponseWriter, r *http.Request) error {
+			ctx, cancel := context.WithTimeout(context.WithValue(r.Context(), tenantKey{}, "acme"), time.Minute)
+			defer cancel()
+			sqlstore.OnCommit(ctx, func(ctx context.Context) { got = ctx })
+			w.WriteHeader(http.StatusNoContent)
+			return nil
+		})
+		for _, key := range []string{newKey(), ""} {
+			got = nil
+			send(server, "POST /v1/tables/rename", key)
+			if got == nil || got.Done() != nil || got.Value(tenantKey{}) != "acme" {
+				t.Errorf("key %q: the callback got %v, want a context with the handler's values that is never done", key, got)
 			}
 		}
 	})
@@ -70,7 +93,7 @@ func TestOnCommitAfterErrorThatEchoHandles(t *testing.T) {
 	t.Parallel()
 	guard := newGuard(t, runtime.Config{})
 	server := routers["echo"](guard, func(_ http.ResponseWriter, r *http.Request) error {
-		sqlstore.OnCommit(r.Context(), func() { t.Error("the callback ran after an error") })
+		sqlstore.OnCommit(r.Context(), func(context.Context) { t.Error("the callback ran after an error") })
 		return errors.New("the team is full")
 	})
 	if got := send(runtime.Protect(server, guard), "DELETE /v1/namespaces/sales", ""); got.Code != http.StatusConflict {

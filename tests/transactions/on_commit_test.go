@@ -15,7 +15,7 @@ func TestOnCommitCanUseContextOfNestedTransaction(t *testing.T) {
 		items := 0
 		status := s.post(t.Context(), "", func(ctx context.Context) error {
 			return s.guarded(ctx).transact(ctx, false, func(ctx context.Context, tx session) error {
-				bunstore.OnCommit(ctx, func() {
+				bunstore.OnCommit(ctx, func(ctx context.Context) {
 					var err error
 					if items, err = s.guarded(ctx).countItems(ctx, viaQueryRow); err != nil {
 						t.Errorf("statement in the callback: %v", err)
@@ -54,7 +54,7 @@ func TestNestedRollbackDropsOnCommit(t *testing.T) {
 		} {
 			var got []string
 			status := s.post(t.Context(), "", func(ctx context.Context) error {
-				register := func(name string) { bunstore.OnCommit(ctx, func() { got = append(got, name) }) }
+				register := func(name string) { bunstore.OnCommit(ctx, func(context.Context) { got = append(got, name) }) }
 				register("before")
 				s.guarded(ctx).transact(ctx, false, func(ctx context.Context, tx session) error {
 					register("inside")

@@ -122,7 +122,7 @@ func TestRollbackOfIndirectWriteDropsOnCommit(t *testing.T) {
 	for name, write := range indirectWrites {
 		wantError(t, records.RunInTransaction(t.Context(), func(ctx context.Context) error {
 			tx := must(pgxtx.Join(pool).Begin(ctx))
-			sqlstore.OnCommit(ctx, func() { t.Errorf("%s: the callback ran for a row that was rolled back", name) })
+			sqlstore.OnCommit(ctx, func(context.Context) { t.Errorf("%s: the callback ran for a row that was rolled back", name) })
 			return errors.Join(write(ctx, tx), tx.Rollback(ctx))
 		}), nil)
 	}
