@@ -2,10 +2,13 @@ package transactions_test
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"net/http"
 	"slices"
 	"testing"
+
+	"github.com/uptrace/bun"
 
 	"github.com/onceberg/onceberg/store/bunstore"
 )
@@ -73,5 +76,108 @@ func TestNestedRollbackDropsOnCommit(t *testing.T) {
 		}
 	})
 }
+
+func TestOwnSavepointDropsOnCommit(t *testing.T) {
+	onEachTarget(t, hasNestedTransactions, func(t *testing.T, s *server) {
+		quote := `"`
+		if s.pool == mysql {
+			quote = "`"
+		}
+		rollbacks := []string{
+			"ROLLBACK TO a", "rollback to savepoint A;", "/* it's a retry */ ROLLBACK TO SAVEPOINT\na -- again",
+			"ROLLBACK TO" + quote + "a" + quote,
+		}
+		if s.pool == sqlite {
+			rollbacks = append(rollbacks, "ROLLBACK TRANSACTION TO 'a'", "ROLLBACK TO [a]", "ROLLBACK TO a; SELECT 1")
+		} else {
+			rollbacks = append(rollbacks, "ROLLBACK WORK TO a")
+		}
+		for _, rollback := range rollbacks {
+			var got []string
+			status := s.post(t.Context(), "", func(ctx context.Context) error {
+				step := func(name, query, end string) error {
+					err := s.exec(ctx, query)
+					bunstore.OnCommit(ctx, func(context.Context) { got = append(got, name) })
+					return errors.Join(err, s.exec(ctx, end))
+				}
+				s.lastID++
+				insert := insertNote(int(s.lastID))
+				return errors.Join(s.exec(ctx, "savepoint a"), step("undone", insert, rollback), step("undone again", insert, rollback),
+					step("read", "SELECT 1", rollback), step("released", insert, "release savepoint a"))
+			})
+			if want := []string{"read", "released"}; status != http.StatusNoContent || !slices.Equal(got, want) {
+				t.Errorf("%s: got status %d and the callbacks %q, want 204 and %q", rollback, status, got, want)
+			}
+		}
+	})
+}
+
+func TestRunInTxDropsOnCommitOfUnseenWrite(t *testing.T) {
+	onEachTarget(t, isBunDB, func(t *testing.T, s *server) {
+		for name, write := range map[string]func(context.Context, bun.Tx, string) (sql.Result, error){
+			"sqlc": func(ctx context.Context, tx bun.Tx, query string) (sql.Result, error) {
+				return tx.Tx.ExecContext(ctx, query)
+			},
+			"prepared": func(ctx context.Context, tx bun.Tx, query string) (sql.Result, error) {
+				statement := must(tx.PrepareContext(ctx, query))
+				defer statement.Close()
+				return statement.ExecContext(ctx)
+			},
+		} {
+			var got []string
+			status := s.post(t.Context(), "", func(ctx context.Context) error {
+				save := func(name string, result error) {
+					s.guarded(ctx).(bunSession).db.RunInTx(ctx, nil, func(ctx context.Context, tx bun.Tx) error {
+						s.lastID++
+						must(write(ctx, tx, insertNote(int(s.lastID))))
+						bunstore.OnCommit(ctx, func(context.Context) { got = append(got, name) })
+						return result
+					})
+				}
+				save("saved", nil)
+				save("undone", errRollBack)
+				err := s.exec(ctx, "SAVEPOINT a")
+				save("undone by the savepoint", nil)
+				err = errors.Join(err, s.exec(ctx, "ROLLBACK TO a"))
+				save("undone under the savepoint", errRollBack)
+				save("saved under the savepoint", nil)
+				return err
+			})
+			if want := []string{"saved", "saved under the savepoint"}; status != http.StatusNoContent || !slices.Equal(got, want) {
+				t.Errorf("%s: got status %d and the callbacks %q, want 204 and %q", name, status, got, want)
+			}
+		}
+	})
+}
+
+func TestReadOnlyRollbackKeepsOnCommitFromOutside(t *testing.T) {
+	onEachTarget(t, isBunDB, func(t *testing.T, s *server) {
+		var got []string
+		register := func(ctx context.Context, name string) {
+			bunstore.OnCommit(ctx, func(context.Context) { got = append(got, name) })
+		}
+		status := s.post(t.Context(), "", func(outer context.Context) error {
+			db := s.guarded(outer).(bunSession).db
+			db.RunInTx(outer, nil, func(ctx context.Context, _ bun.Tx) error {
+				register(ctx, "undone")
+				register(outer, "handler")
+				return errRollBack
+			})
+			return db.RunInTx(outer, nil, func(ctx context.Context, tx bun.Tx) error {
+				must(tx.Tx.ExecContext(ctx, insertNote(1)))
+				read := must(tx.BeginTx(ctx, nil))
+				defer read.Rollback()
+				register(ctx, "enclosing transaction")
+				_, err := bunSession{read}.countItems(ctx, viaQueryRow)
+				return err
+			})
+		})
+		if want := []string{"handler", "enclosing transaction"}; status != http.StatusNoContent || !slices.Equal(got, want) {
+			t.Errorf("got status %d and the callbacks %q, want 204 and %q", status, got, want)
+		}
+	})
+}
+
+func isBunDB(on target) bool { return on.api == bunDB }
 
 func hasNestedTransactions(on target) bool { return on.supports(transaction) && on.api != sqlTx }

@@ -3,6 +3,7 @@ package sqltx
 import (
 	"context"
 	"runtime/debug"
+	"slices"
 
 	"github.com/onceberg/onceberg/internal/database/rollback"
 )
@@ -13,7 +14,7 @@ import (
 func OnCommit(ctx context.Context, f func()) {
 	var isKept bool
 	if t, _ := ctx.Value(rollback.Key{}).(*Tx); t != nil {
-		isKept = t.addCommitCallback(f)
+		isKept = t.addCommitCallback(commitCallback{run: f, isInRunInTx: ctx.Value(beginKey{}) == t})
 	} else if callbacks, ok := ctx.Value(rollback.CallbacksKey{}).(*rollback.Callbacks); ok {
 		isKept = callbacks.Add(f)
 	}
@@ -22,14 +23,19 @@ func OnCommit(ctx context.Context, f func()) {
 	}
 }
 
+type commitCallback struct {
+	run         func()
+	isInRunInTx bool // registered with the context that RunInTx gives its callback
+}
+
 // addCommitCallback returns false if the transaction has already committed.
-func (t *Tx) addCommitCallback(f func()) bool {
+func (t *Tx) addCommitCallback(callback commitCallback) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.gate.isSettled() && t.result == Committed {
 		return false
 	}
-	t.onCommit = append(t.onCommit, f)
+	t.onCommit = append(t.onCommit, callback)
 	return true
 }
 
@@ -45,12 +51,17 @@ func (t *Tx) newCommitMark() commitMark {
 
 // dropCallbacksSince unregisters the callbacks that followed a savepoint that was rolled back. If
 // nothing tried to write since then, as when a deferred Rollback ends a read, they belong to earlier
-// changes and stay. The caller must hold savepoints.mu.
-func (t *Tx) dropCallbacksSince(mark commitMark) {
+// changes and stay. The store doesn't see every write, so those from a RunInTx go in any case if
+// undoesRunInTx is true. The caller must hold savepoints.mu.
+func (t *Tx) dropCallbacksSince(mark commitMark, undoesRunInTx bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	start := min(mark.callbacks, len(t.onCommit))
 	if t.savepoints.writes > mark.writes {
-		t.onCommit = t.onCommit[:min(mark.callbacks, len(t.onCommit))]
+		t.onCommit = t.onCommit[:start]
+	} else if undoesRunInTx {
+		kept := slices.DeleteFunc(t.onCommit[start:], func(c commitCallback) bool { return c.isInRunInTx })
+		t.onCommit = t.onCommit[:start+len(kept)]
 	}
 }
 
@@ -69,8 +80,8 @@ func (t *Tx) runCommitCallbacks() {
 	t.mu.Lock()
 	callbacks := t.onCommit
 	t.mu.Unlock()
-	for _, f := range callbacks {
-		t.callRecovering(f)
+	for _, callback := range callbacks {
+		t.callRecovering(callback.run)
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"slices"
 	"sync/atomic"
 	"time"
 )
@@ -66,11 +65,11 @@ func (t *Tx) canRunLate(s *statement) bool {
 	if t.pending.refusesLate || !s.mayRunLate || t.savepoints.errForeignUndo != nil {
 		return false
 	}
-	verb, _ := parseSavepoint(s.query)
+	verb, _ := parseSavepoint(t.pool.Dialect, s.query)
 	if verb != "" || len(t.savepoints.open) > 0 {
 		return false
 	}
-	return !slices.ContainsFunc(t.undoLog.open, func(open loggedSavepoint) bool { return open.isFromBun })
+	return !hasBunSavepoint(t.undoLog.open)
 }
 
 const lateSavepoint = "onceberg_late"

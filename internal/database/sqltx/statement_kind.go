@@ -46,12 +46,18 @@ func changedRows(d *sqldialect.Dialect, query string, result sql.Result) bool {
 	return err != nil || count > 0
 }
 
-// parseSavepoint splits a savepoint statement as bun and GORM spell it. For any other statement,
-// both results are empty.
-func parseSavepoint(query string) (verb, name string) {
-	for _, prefix := range []string{setSavepoint, releaseSavepoint, rollBackToSavepoint} {
-		if rest, ok := strings.CutPrefix(query, prefix); ok && rest != "" {
-			return prefix, rest
+var (
+	savepointVerbs = map[string]string{"SAVEPOINT": setSavepoint, "RELEASE": releaseSavepoint, "ROLLBACK": rollBackToSavepoint}
+	savepointName  = regexp.MustCompile(`(?i)^[\s;]*(?:SAVEPOINT|RELEASE|ROLLBACK[\s\w]*?\sTO)(?:\s+SAVEPOINT)?\s+([^;]*[^;\s])`)
+	nameQuotes     = strings.NewReplacer(`"`, " ", "`", " ", "'", " ", "[", " ", "]", " ")
+)
+
+// parseSavepoint splits the first statement in query if it is a savepoint statement, and returns its
+// verb as bun spells it. Otherwise both results are empty.
+func parseSavepoint(d *sqldialect.Dialect, query string) (verb, name string) {
+	if verb = savepointVerbs[firstKeyword(d, query)]; verb != "" {
+		if match := savepointName.FindStringSubmatch(stripLiteralsAndComments(d, nameQuotes.Replace(query))); match != nil {
+			return verb, match[1]
 		}
 	}
 	return "", ""
