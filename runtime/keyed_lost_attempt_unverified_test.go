@@ -59,6 +59,31 @@ func TestSilentRerunOfUnverifiedDropIsUnknown(t *testing.T) {
 	})
 }
 
+// A namespace has no UUID, so another client's new one looks like the one that was dropped.
+func TestNamespaceDropIsNotRepeatedAfterOutage(t *testing.T) {
+	t.Parallel()
+	for _, readStatus := range []int{500, 503, 429, 403} {
+		synctest.Test(t, func(t *testing.T) {
+			server := newServer(t, nil)
+			catalog := &smallCatalog{status: 500, readStatus: 200, table: `{"namespace":["ns"],"properties":{}}`}
+			server.http = runtime.Protect(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if r.Method == http.MethodDelete {
+					catalog.readStatus = readStatus
+				}
+				catalog.ServeHTTP(w, r)
+			}), server.guard)
+			drop := request{method: http.MethodDelete, path: "/v1/namespaces/ns", key: newKey()}
+			server.send(drop).want(500, "{}")
+
+			catalog.readStatus = 200
+			server.send(drop).wantError(500, runtime.TypeStateUnknown)
+			if catalog.runs != 1 {
+				t.Errorf("load status %d: the handler ran %d times, want 1", readStatus, catalog.runs)
+			}
+		})
+	}
+}
+
 // The guard collects no evidence for a key that is older than its volatile store. That is no sign of a store that
 // loses evidence, so a creation that has failed without effect must still succeed.
 func TestOldKeyOnVolatileStoreMakesProgress(t *testing.T) {

@@ -116,12 +116,14 @@ var limits = []*limit{
 		},
 	},
 	{
-		reason: "after a crash, a timeout or a slow rollback, the drop of a namespace does not run again: no UUID shows that it is still the same",
-		harm:   blocked, mayExceedControl: true,
+		reason: "after a crash, a timeout, an outage or a slow rollback, the drop of a namespace does not run again: " +
+			"no UUID shows that it is still the same",
+		harm: blocked, mayExceedControl: true,
 		witness: "echo4/defaults/pre-bare/drop-namespace/java1.12/crash-before/outage-begins",
 		covers: func(c cell) bool {
 			isRolledBack := c.backend.hasTransactions() && oneOf(c.fault.name, "disconnect-before disconnect-after crash-after deadline-after slow-after")
-			return c.ours.hasKey && c.op.name == "drop-namespace" && (isRolledBack || oneOf(c.fault.name, "crash-before deadline-before slow-before"))
+			isUnobserved := c.event.name == "outage-begins" || oneOf(c.fault.name, "crash-before deadline-before slow-before")
+			return c.ours.hasKey && c.op.name == "drop-namespace" && (isRolledBack || isUnobserved)
 		},
 	},
 	{

@@ -120,7 +120,7 @@ func TestRerunOfDrop(t *testing.T) {
 		"the namespace exists after an outage": {
 			op: dropNamespace, attempt: quickFailure,
 			loads: loadSequence{before: anyNamespace, after: loadFails, retry: anyNamespace},
-			want:  verdict.Run,
+			want:  verdict.StateUnknown,
 		},
 		"the namespace exists after an outage and a slow drop": {
 			op: dropNamespace, attempt: slowFailure,

@@ -65,7 +65,7 @@ func (r *Recovery) verifyChange(h *History, a Attempt, facts verdict.FailureFact
 	facts.MayStillRun = a.MayStillRun
 	facts.SafeToRepeat = r.isSafeToRepeat()
 	facts.Evidence = found.Evidence
-	facts.IsUncheckedDrop = r.isDrop() && found.Read == verdict.ReadFailed
+	facts.IsUncheckedDrop = r.isDrop() && r.Rule.Kind != iceberg.Namespace && found.Read == verdict.ReadFailed
 
 	// This matters after a success too, because it isn't stored unless the change is durable.
 	h.isUnverified = facts.LeavesUnverified()

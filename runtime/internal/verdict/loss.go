@@ -258,7 +258,8 @@ type FailureFacts struct {
 	MayStillRun bool
 	// IsCommit is true for a table commit.
 	IsCommit bool
-	// IsUncheckedDrop is true for a drop whose object is unreadable right after the attempt.
+	// IsUncheckedDrop is true for a drop whose table or view is unreadable right after the attempt.
+	// A namespace has no UUID that would let the retry tell it from a new one.
 	IsUncheckedDrop bool
 	// SafeToRepeat is as in LossFacts.
 	SafeToRepeat bool
