@@ -40,7 +40,9 @@ type Fields = map[string]json.RawMessage
 // library can read the result. It may remove schemas, partition specs and sort orders other than the
 // current ones, but not add, change or select any. Nor may it change snapshots, refs, view versions,
 // logs, the UUID, counters, the format version or the location, because retry detection reads those.
-// If it does, or if run panics, the commit gets 500 and changes nothing, and the log has the cause.
+// It may add encryption keys, but not change or remove any, and it may not set a table's reserved
+// properties, such as format-version. If it breaks one of these rules or run panics, the commit gets
+// 500 and changes nothing, and the log has the cause.
 //
 // run may be called concurrently and repeatedly, so it must have no other effect. Applying an update
 // twice should change nothing, because clients may resend a commit without a key.

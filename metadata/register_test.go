@@ -141,6 +141,38 @@ func TestRegisteredTableSteps(t *testing.T) {
 	}
 }
 
+func TestRegisteredUpdateKeepsKeysAndReservedProperties(t *testing.T) {
+	t.Parallel()
+	const (
+		key      = `{"key-id":"k","encrypted-key-metadata":"b2xk"}`
+		replaced = `{"key-id":"k","encrypted-key-metadata":"bmV3"}`
+		added    = `{"key-id":"l","encrypted-key-metadata":"bmV3"}`
+	)
+	table := must(metadata.CreateTable([]byte(`{"name":"t","properties":{"format-version":"3"},`+schema+`}`), "s3://lake/t"))
+	table = must(commitOf(`{"action":"add-encryption-key","encryption-key":%s}`, key).Apply(t.Context(), table))
+	// A registered file may store a reserved property.
+	file := strings.Replace(string(table.JSON()), `"properties":{`, `"properties":{"snapshot-count":"7",`, 1)
+	table = must(readerOf([]byte(file)).ParseTable(t.Context(), "f"))
+	for fields, want := range map[string]int{
+		`"encryption-keys":[` + added + `,` + key + `]`:       200,
+		`"encryption-keys":[` + replaced + `]`:                500,
+		`"encryption-keys":[` + key + `,` + replaced + `]`:    500,
+		`"encryption-keys":[` + replaced + `,` + key + `]`:    500,
+		`"encryption-keys":[` + added + `]`:                   500,
+		`"encryption-keys":null`:                              500,
+		`"properties":{"snapshot-count":"7","owner":"ann"}`:   200,
+		`"properties":{}`:                                     200,
+		`"properties":{"snapshot-count":"8"}`:                 500,
+		`"properties":{"format-version":"2"}`:                 500,
+		`"properties":{"format\u002dversion":"3"}`:            500,
+		`"properties":{"uuid":"","current-snapshot-id":"12"}`: 500,
+	} {
+		if got := status(commitOf(`{"action":"put","fields":{%s}}`, fields).Apply(t.Context(), table)); got != want {
+			t.Errorf("%s: got %d, want %d", fields, got, want)
+		}
+	}
+}
+
 func TestRegisteredViewSteps(t *testing.T) {
 	t.Parallel()
 	view := newView()

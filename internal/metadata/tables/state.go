@@ -222,6 +222,18 @@ func (s *state) Edit(text rawjson.Value) error {
 	if err != nil {
 		return err
 	}
+	for name := range reservedProperties {
+		if value := next.Properties.Get(name); value != nil && !rawjson.Equal(value, s.Properties.Get(name)) {
+			return fmt.Errorf("property %s is reserved", name)
+		}
+	}
+	// Files are unreadable without their keys. The new list may also repeat an ID.
+	for _, key := range slices.Concat(s.keys.Items(), next.keys.Items()) {
+		isKept := next.keys.Has(key.ID) && rawjson.Equal(key.Text, s.keys.Find(key.ID))
+		if s.keys.Has(key.ID) && !isKept {
+			return fmt.Errorf("encryption key %s must stay unchanged", key.ID)
+		}
+	}
 	s.statistics = next.statistics
 	s.partitionStatistics = next.partitionStatistics
 	s.keys = next.keys
