@@ -69,9 +69,8 @@
 //     directions, negative IDs, scale greater than precision, a field such as ID alongside id, a
 //     spec with duplicate fields or field IDs.
 //   - Wrong JSON types: a number in place of a string or list (Java converts or ignores it).
-//   - Unusable files: files with an empty location, a timestamp before 1970, a last-column-id below
-//     a dropped or top-level column's ID, or a nonexistent default spec, sort order or current
-//     snapshot.
+//   - Unusable files: files with an empty location, a timestamp before 1970, or a nonexistent
+//     default spec, sort order or current snapshot.
 //
 // REPLACE TABLE and commits with a requirement on the branch never count as outdated appends. To
 // restore a dropped column on purpose, send assert-last-assigned-field-id with add-schema, as Java

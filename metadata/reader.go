@@ -116,14 +116,13 @@ func (r *Reader) LoadView(ctx context.Context, fileLocation string) (*View, erro
 }
 
 // ParseTable reads and validates the file named in a registerTable request. It accepts the files
-// that Iceberg's Java library can read, which may be compressed, unless last-column-id is below the
-// ID of a dropped or top-level column.
+// that Iceberg's Java library can read, which may be compressed.
 func (r *Reader) ParseTable(ctx context.Context, fileLocation string) (*Table, error) {
 	text, err := r.readNew(ctx, fileLocation)
 	if err != nil {
 		return nil, storage.ResponseError(err)
 	}
-	table, err := newTable(tables.ParseRegistered(fileLocation, text))
+	table, err := newTable(tables.ParseFile(fileLocation, text))
 	return table.withReader(r), err
 }
 

@@ -15,18 +15,27 @@ type Column struct {
 	Parent *Column
 	// fullName includes the names of the parents.
 	fullName string
+	// position is the column's index in its parent.
+	position int
 }
 
 // Column returns the column with the given ID, or nil.
 func (s *Schema) Column(id int) *Column { return s.columns[id] }
 
-func (s *Schema) sortedColumns() []*Column {
+// Columns returns all columns in the order of their IDs.
+func (s *Schema) Columns() []*Column {
 	return slices.SortedFunc(maps.Values(s.columns), func(a, b *Column) int { return a.ID - b.ID })
 }
 
-// ColumnsMissingFrom returns the columns whose IDs other lacks, in the order of their IDs.
-func (s *Schema) ColumnsMissingFrom(other *Schema) []*Column {
-	return slices.DeleteFunc(s.sortedColumns(), func(c *Column) bool { return other.Column(c.ID) != nil })
+// Replaces reports whether this column looks like a new one that took old's ID: it has another
+// parent, or another name along with another position or an incompatible type.
+func (c *Column) Replaces(old *Column) bool {
+	if c.Name == old.Name {
+		return c.parentID() != old.parentID()
+	}
+	renamed := *old
+	renamed.Name = c.Name
+	return c.position != old.position || !c.IsSame(&renamed)
 }
 
 // IsSame reports whether other, which has this column's ID in another schema, has the same name and
@@ -78,9 +87,9 @@ func lengthOfNames(fields []Field, prefix int) (total int) {
 // addColumns indexes fields and their nested columns. prefix is the parent's full name, including
 // the trailing dot.
 func (s *Schema) addColumns(fields []Field, parent *Column, prefix string) error {
-	for _, field := range fields {
+	for position, field := range fields {
 		name := prefix + field.Name
-		column := &Column{field, parent, name}
+		column := &Column{field, parent, name, position}
 		switch {
 		case field.ID < math.MinInt32 || field.ID > math.MaxInt32:
 			return fmt.Errorf("field %s has id %d", name, field.ID)

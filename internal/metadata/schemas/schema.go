@@ -52,7 +52,7 @@ func Parse(text rawjson.Value) (*Schema, error) {
 	if s.invalidDefault != nil {
 		return nil, s.invalidDefault
 	}
-	for _, column := range s.sortedColumns() {
+	for _, column := range s.Columns() {
 		switch {
 		case column.ID < 0:
 			return nil, fault.New(fault.Invalid, "Invalid schema: field %s has id %d", column.Name, column.ID)
@@ -145,7 +145,7 @@ func (s *Schema) checkIdentifierField(id int) error {
 func (s *Schema) CheckFormatVersion(version int) error {
 	const firstVersion = 3 // introduced every type and default that version 1 lacks
 	var problems []string
-	for _, column := range s.sortedColumns() {
+	for _, column := range s.Columns() {
 		if version >= firstVersion {
 			break
 		}

@@ -22,8 +22,9 @@ type columnCheck struct {
 	// base is the current schema before the commit.
 	base   *schemas.Schema
 	baseID int
-	// lastColumn is the highest column ID before the commit.
-	lastColumn int
+	// lastColumn is the highest column ID before the commit. storedLastColumn is the value in the
+	// file, which may be lower, and from which a client that reads the file numbers its columns.
+	lastColumn, storedLastColumn int
 	// assertsSchema is true if the commit requires that base is the current schema.
 	assertsSchema bool
 	addsSnapshots bool
@@ -39,7 +40,7 @@ func newColumnCheck(c *Commit, s *state) columnCheck {
 		return columnCheck{}
 	}
 	return columnCheck{
-		base: base, baseID: s.currentSchema, lastColumn: s.lastColumn,
+		base: base, baseID: s.currentSchema, lastColumn: s.lastColumn, storedLastColumn: s.lastColumn - s.uncountedColumns,
 		assertsSchema: c.hasRequirement("assert-current-schema-id"), addsSnapshots: c.AddsSnapshots(),
 	}
 }
@@ -56,12 +57,15 @@ func (s *state) checkDroppedColumns(added *schemas.Schema) error {
 	// seen the later schemas. Even a dropped column's name and type are then a coincidence.
 	isStale := check.assertsSchema && check.baseID < proposed && proposed <= s.highestSchemaID()
 
-	for _, column := range added.ColumnsMissingFrom(check.base) {
+	for _, column := range added.Columns() {
 		isUsed := column.ID > 0 && column.ID <= check.lastColumn
-		if !isUsed {
+		isCounted := column.ID <= check.storedLastColumn
+		old := check.base.Column(column.ID)
+		isKept := old != nil && (isCounted || !column.Replaces(old))
+		if !isUsed || isKept {
 			continue
 		}
-		if isRestored := !isStale && s.hasColumn(column.ID, column.IsSame); isRestored {
+		if isRestored := isCounted && !isStale && s.hasColumn(column.ID, column.IsSame); isRestored {
 			continue
 		}
 		reused := &reusedIDError{schema: added, proposed: proposed, column: column}
@@ -73,29 +77,6 @@ func (s *state) checkDroppedColumns(added *schemas.Schema) error {
 		return requirementFailed("last assigned field id changed: %w", reused)
 	}
 	return nil
-}
-
-// highestColumnIDs returns the highest ID in any schema, and the highest that a new top-level column
-// could inherit values from: that of a top-level or dropped column.
-func (s *state) highestColumnIDs() (all, inheritable int, err error) {
-	current, err := s.schema()
-	if err != nil {
-		return 0, 0, err
-	}
-	for _, field := range current.Fields {
-		inheritable = max(inheritable, field.ID)
-	}
-	for _, item := range s.Schemas.Items() {
-		schema, err := schemas.ParseStored(item.Text) // schemaByID would keep them all in memory
-		if err != nil {
-			return 0, 0, err
-		}
-		all = max(all, schema.HighestFieldID())
-		for _, column := range schema.ColumnsMissingFrom(current) {
-			inheritable = max(inheritable, column.ID)
-		}
-	}
-	return all, inheritable, nil
 }
 
 func (c *content) highestSchemaID() int {
@@ -139,7 +120,7 @@ func (e *reusedIDError) Error() string {
 // evidenceIn looks for the rejected schema in a version of the table. The commit itself may have
 // added the dropped column, and its schema may have expired since.
 func (e *reusedIDError) evidenceIn(version *content) Evidence {
-	if version.lastColumn < e.schema.HighestFieldID() {
+	if version.lastColumn-version.uncountedColumns < e.schema.HighestFieldID() {
 		return Predates
 	}
 	s := stateOf(*version)

@@ -10,33 +10,8 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 	"github.com/onceberg/onceberg/internal/metadata/rawjson"
 	"github.com/onceberg/onceberg/internal/metadata/schemas"
+	"github.com/onceberg/onceberg/internal/wire/jsonread"
 )
-
-// ParseRegistered is like ParseFile, but for a registration. It also rejects a last-column-id below
-// the ID of a dropped column, or of a top-level one that a commit could replace, because clients
-// would give a new column that ID, and so its values.
-//
-// The counter may omit nested fields, as ClickHouse 25.8's does. setCurrentSchema raises it before
-// they can be dropped.
-func ParseRegistered(metadataLocation string, text []byte) (*Table, error) {
-	t, err := ParseFile(metadataLocation, text)
-	if err != nil {
-		return nil, err
-	}
-	s, err := readTable(t)
-	if err != nil {
-		return nil, err
-	}
-	highest, inheritable, err := s.highestColumnIDs()
-	if err != nil {
-		return nil, err
-	}
-	if inheritable > 0 && inheritable > s.lastColumn {
-		return nil, fault.New(fault.Invalid, "Invalid table metadata in %s: last-column-id is %d, but a current or dropped column has the id %d; "+
-			"register a copy of the file with last-column-id %d", metadataLocation, s.lastColumn, inheritable, highest)
-	}
-	return t, nil
-}
 
 // ParseFile parses and validates an existing metadata file. It accepts the files that Iceberg's Java
 // library can read.
@@ -165,4 +140,63 @@ func withCurrentIDs(text []byte) []byte {
 		}
 	}
 	return text
+}
+
+// withLastColumnID raises last-column-id to the highest ID in any schema, and returns by how much.
+// Clients number new columns from it, so a lower one would give a new column another's ID, and so
+// its values. ClickHouse 25.8 doesn't count nested fields.
+func withLastColumnID(text []byte) (_ []byte, raisedBy int) {
+	var counter rawjson.Value
+	highest, hasList := 0, false
+	r := jsonread.NewLenient(text)
+	for more := r.Peek() == '{' && r.Open('}'); more; more = r.More('}') {
+		switch name := string(r.Name()); name {
+		case "last-column-id":
+			counter = r.Value()
+		case "schema", "schemas":
+			highest = max(highest, highestFieldID(&r))
+			hasList = hasList || name == "schemas"
+		default:
+			r.Value()
+		}
+		if hasList && counter != nil { // usually before the snapshots
+			break
+		}
+	}
+	last, err := rawjson.AsInt32(counter)
+	if err != nil || highest <= max(last, 0) {
+		return text, 0
+	}
+	object, err := rawjson.Parse(text)
+	if err != nil {
+		return text, 0
+	}
+	object.Set("last-column-id", rawjson.OfInt(highest))
+	return object.Text(), highest - last
+}
+
+// highestFieldID reads a type or a list of types or fields, and returns its highest ID, or 0. Parsing
+// every schema would dominate a load.
+func highestFieldID(r *jsonread.Reader) (highest int) {
+	switch r.Peek() {
+	case '[':
+		for more := r.Open(']'); more; more = r.More(']') {
+			highest = max(highest, highestFieldID(r))
+		}
+	case '{':
+		for more := r.Open('}'); more; more = r.More('}') {
+			switch string(r.Name()) {
+			case "id", "element-id", "key-id", "value-id":
+				id, _ := rawjson.AsInt32(r.Value())
+				highest = max(highest, id)
+			case "fields", "type", "element", "key", "value":
+				highest = max(highest, highestFieldID(r))
+			default:
+				r.Skip()
+			}
+		}
+	default:
+		r.Skip()
+	}
+	return highest
 }

@@ -16,6 +16,8 @@ type index struct {
 	content *content
 	err     error
 
+	uncountedColumns int // as in content
+
 	checksumOnce sync.Once
 	checksum     uint64
 }
@@ -36,6 +38,7 @@ func (t *Table) content() (*content, error) {
 		var s *state
 		if s, i.err = readState(i.text); i.err == nil {
 			i.content = s.freeze()
+			i.content.uncountedColumns = i.uncountedColumns
 		}
 	})
 	return i.content, i.err
@@ -95,6 +98,7 @@ func (c *content) lists() map[string]list {
 func (s *state) freeze() *content {
 	c := s.content
 	c.Now, c.New, c.Changed, c.NeedsFullCheck = 0, false, false, false
+	c.uncountedColumns = 0
 	for _, list := range c.lists() {
 		list.Freeze()
 	}

@@ -52,10 +52,6 @@ func (s *state) setCurrentSchema(id int) error {
 	if !s.Schemas.Has(id) {
 		return fault.New(fault.IllegalArgument, "Cannot set current schema to unknown schema: %d", id)
 	}
-	// A registered file's counter may omit columns that are about to be dropped; see ParseRegistered.
-	if previous, err := s.schema(); err == nil {
-		s.lastColumn = max(s.lastColumn, previous.HighestFieldID())
-	}
 	s.setCurrentID(&s.currentSchema, id)
 	return s.checkAllSpecs((*spec).checkNames)
 }

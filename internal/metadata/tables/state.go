@@ -32,6 +32,8 @@ type content struct {
 	lastUpdated, lastSequence, nextRow, currentSnapshot int64
 	lastColumn, lastPartition                           int
 	currentSchema, defaultSpec, defaultOrder            int
+	// uncountedColumns is the amount by which lastColumn exceeds the value in the stored file.
+	uncountedColumns int
 
 	specs, orders                   *metadata.NumberedList
 	snapshots, snapshotLog          *metadata.List[int64]

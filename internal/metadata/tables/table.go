@@ -27,7 +27,8 @@ type Table struct {
 	// MetadataLocation is the location of the metadata file. It is empty for a staged table.
 	MetadataLocation string
 	// Metadata is the file's decompressed content, exactly as clients receive it. If a version 1
-	// file omits the ID of the current schema, spec or sort order, [NewTable] adds it.
+	// file omits the ID of the current schema, spec or sort order, [NewTable] adds it. It also
+	// raises a last-column-id that is too low.
 	Metadata []byte
 	// index is nil in a Table built as a struct literal, which is reparsed on every use.
 	index *index
@@ -36,7 +37,10 @@ type Table struct {
 // NewTable returns the table for a metadata file that the catalog has stored. It doesn't validate
 // text, which must not be modified afterward.
 func NewTable(metadataLocation string, text []byte) *Table {
-	return newIndexedTable(metadataLocation, withCurrentIDs(text))
+	text, raisedBy := withLastColumnID(withCurrentIDs(text))
+	t := newIndexedTable(metadataLocation, text)
+	t.index.uncountedColumns = raisedBy
+	return t
 }
 
 func newIndexedTable(metadataLocation string, text []byte) *Table {

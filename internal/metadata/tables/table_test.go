@@ -3,7 +3,6 @@ package tables_test
 import (
 	"encoding/json"
 	"fmt"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -51,40 +50,6 @@ func TestInvalidFiles(t *testing.T) {
 		if !fault.Is(err, fault.Invalid) || !strings.Contains(err.Error(), "file:/x.metadata.json") {
 			t.Errorf("%s: ParseFile() error = %v, want an Invalid fault that names the file", name, err)
 		}
-	}
-}
-
-func TestRegistrationChecksLastColumnID(t *testing.T) {
-	t.Parallel()
-	id, salary := column(1, "id", "long"), column(2, "pay", structOf(column(3, "salary", "long")))
-	added := apply(t, build(t, `{"name":"t","schema":`+structOf(id)+`}`), join(propose(1, id, salary), currentIsLast))
-	dropped := apply(t, added, selectSchema(0))
-	withCounter := func(table *tables.Table, last int) []byte {
-		return []byte(strings.Replace(string(table.Metadata), `"last-column-id":3`, `"last-column-id":`+strconv.Itoa(last), 1))
-	}
-
-	for last, isValid := range map[int]bool{1: false, 2: false, 3: true, 9: true} {
-		text := withCounter(dropped, last)
-		if _, err := tables.ParseRegistered("x", text); (err == nil) != isValid {
-			t.Errorf("last-column-id %d: ParseRegistered() error = %v", last, err)
-		}
-		if _, err := tables.ParseFile("x", text); err != nil { // such a table may already be in the catalog
-			t.Errorf("last-column-id %d: ParseFile() error = %v", last, err)
-		}
-	}
-
-	// One commit could drop the top-level column and give its ID to a new one.
-	if _, err := tables.ParseRegistered("x", withCounter(added, 1)); err == nil || !strings.HasSuffix(err.Error(), "with last-column-id 3") {
-		t.Errorf("ParseRegistered() error = %v, want it to name a counter that covers every field", err)
-	}
-
-	// ClickHouse 25.8 doesn't count nested fields.
-	registered, err := tables.ParseRegistered("x", withCounter(added, 2))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if after := apply(t, registered, selectSchema(0)); !strings.Contains(string(after.Metadata), `"last-column-id":3`) {
-		t.Errorf("after dropping the nested field, metadata = %s, want last-column-id 3", after.Metadata)
 	}
 }
 

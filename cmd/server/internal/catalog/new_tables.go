@@ -189,7 +189,7 @@ func (c *Catalog) prepareRegistration(
 	if err != nil {
 		return change{}, err
 	}
-	t, err := tables.ParseRegistered(r.location, text)
+	t, err := tables.ParseFile(r.location, text)
 	if err != nil {
 		return change{}, err
 	}

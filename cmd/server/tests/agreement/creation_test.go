@@ -201,17 +201,24 @@ func testOverwrite(t *testing.T, n node) {
 }
 
 // testLowLastColumnID registers files whose counter omits a list's element, as ClickHouse 25.8's
-// does. That is harmful only once the list has been dropped.
+// does, before and after that list was dropped.
 func testLowLastColumnID(t *testing.T, n node) {
 	const schemas = `"schemas":[{"type":"struct","schema-id":0,"fields":[{"id":1,"name":"id","type":"long","required":true}]},
 		{"type":"struct","schema-id":1,"fields":[{"id":1,"name":"id","type":"long","required":true},
 			{"id":2,"name":"tags","required":false,"type":{"type":"list","element-id":3,"element":"string","element-required":false}}]}]`
-	namespace, _ := n.addNamespace(t)
-	for current, status := range map[string]int{"0": http.StatusBadRequest, "1": http.StatusOK} {
+	namespace, url := n.addNamespace(t)
+	for _, current := range []string{"0", "1"} {
 		register := registerTable
 		register.file = `{"format-version":1,"table-uuid":"$UUID","location":"$LOCATION","last-updated-ms":1,"last-column-id":2,
 			"current-schema-id":` + current + `,` + schemas + `,"partition-spec":[]}`
-		register.begin(t, n, namespace, "t"+current)(status)
+		register.begin(t, n, namespace, "t"+current)(http.StatusOK)
+		if got := testkit.CallOK(t, "GET", url+"/tables/t"+current, ""); !strings.Contains(got, `"last-column-id":3`) {
+			t.Errorf("loaded %s, want last-column-id 3", got)
+		}
+
+		// A client that read the file itself would number its column from 2.
+		n.begin(t, "/namespaces/"+namespace+"/tables/t"+current, `{"requirements":[],"updates":[{"action":"add-schema",
+			"schema":{"type":"struct","fields":[{"id":3,"name":"bonus","type":"long","required":false}]}}]}`, "")(http.StatusConflict)
 	}
 }
 
