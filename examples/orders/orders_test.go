@@ -62,7 +62,8 @@ func (s step) send(t *testing.T, handler http.Handler) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.Header = http.Header{"Content-Type": {"application/json"}, "Authorization": {"Bearer a1"}, "X-Shop": {"north"}, api.KeyHeader: {"V1StGXR8Z5jdHi6B"}}
+	r.Header = http.Header{"Content-Type": {"application/json"}, "Authorization": {"Bearer a1"}, "X-Shop": {"north"}}
+	r.Header.Set(api.KeyHeader, "V1StGXR8Z5jdHi6B")
 	for name, value := range s.headers {
 		if r.Header.Set(name, value); value == "" {
 			r.Header.Del(name)

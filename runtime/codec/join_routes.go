@@ -1,6 +1,7 @@
 package codec
 
 import (
+	"cmp"
 	"net/http"
 	"slices"
 	"strings"
@@ -66,9 +67,16 @@ type joinedRoute struct {
 }
 
 func (j *joinedRoute) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	segments := strings.Split(iceberg.EscapedPath(r), "/")
+	segments := strings.Split(cmp.Or(r.URL.RawPath, r.URL.EscapedPath()), "/")
 	for _, route := range j.routes {
 		if matchesMixedSegments(strings.Split(route.Path, "/"), segments) {
+			route.Handler.ServeHTTP(w, r)
+			return
+		}
+	}
+	// Another encoding of a route's text counts only if no route matches as it is.
+	for _, route := range j.routes {
+		if _, matches := pathmatch.Match(strings.Split(route.Path, "/"), iceberg.EscapedPath(r)); matches {
 			route.Handler.ServeHTTP(w, r)
 			return
 		}
@@ -86,6 +94,10 @@ func matchesMixedSegments(template, segments []string) bool {
 	if base < 0 {
 		return false
 	}
-	_, matches := pathmatch.ParametersIn(template, segments[base:])
-	return matches
+	for i, want := range template {
+		if mixedpath.IsMixed(want) && mixedpath.Match(want, segments[base+i]) == nil {
+			return false
+		}
+	}
+	return true
 }
