@@ -73,6 +73,11 @@ func TestUnknownRoutesOfNonIcebergAPI(t *testing.T) {
 		"net/http": func(routes []codec.Route) http.Handler { return http.StripPrefix("/api", codec.NewRouter(routes)) },
 		"Echo": func(routes []codec.Route) http.Handler {
 			e := echo.New()
+			echov4.Mount(e, e.Group("/api"), routes)
+			return e
+		},
+		"Echo with a group's middleware": func(routes []codec.Route) http.Handler {
+			e := echo.New()
 			echov4.Mount(e, e.Group("/api", func(next echo.HandlerFunc) echo.HandlerFunc { return next }), routes)
 			return e
 		},

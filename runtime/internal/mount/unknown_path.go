@@ -27,12 +27,15 @@ func (a *API[C]) UnknownPath(c C, notFound error) error {
 // noRoute returns the error for a request that matches no operation. Echo itself finds no 405 in a
 // group that has middleware.
 func (a *API[C]) noRoute(c C) *runtime.Error {
-	r := c.Request()
-	depth := 0 // matches no route
-	if a.Covers(r) {
-		depth = strings.Count(routedPath(r), "/") - strings.Count(a.base, "/")
+	return a.unrouted.ErrorFor(a.router.Response(c).Header(), c.Request(), a.depthOf(c.Request()))
+}
+
+// depthOf returns the number of segments after the group's path, or 0 for a path outside the API.
+func (a *API[C]) depthOf(r *http.Request) int {
+	if !a.Covers(r) {
+		return 0
 	}
-	return a.unrouted.ErrorFor(a.router.Response(c).Header(), r, depth)
+	return strings.Count(routedPath(r), "/") - strings.Count(a.base, "/")
 }
 
 // resemblesAPIPath reports whether r's path starts like one of the API's, as /v1/nope does. For

@@ -10,6 +10,7 @@ import (
 	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/runtime/internal/mixedpath"
 	"github.com/onceberg/onceberg/runtime/internal/pathmatch"
 )
 
@@ -62,6 +63,14 @@ func (a *API) ErrorFor(header http.Header, r *http.Request, depth int) *runtime.
 	}
 	response.Status = http.StatusNotFound
 	return response
+}
+
+// HasMixedRoute reports whether a route of that depth has a segment such as {id}:cancel, which a
+// router takes for a plain parameter.
+func (a *API) HasMixedRoute(depth int) bool {
+	return slices.ContainsFunc(a.routes, func(r route) bool {
+		return len(r.template) == depth && slices.ContainsFunc(r.template, mixedpath.IsMixed)
+	})
 }
 
 // WrongMethod returns the 405 for r, and sets the Allow header.
