@@ -231,7 +231,10 @@ func (s *state) Edit(text rawjson.Value) error {
 	}
 	// Files are unreadable without their keys. The new list may also repeat an ID.
 	for _, key := range slices.Concat(s.keys.Items(), next.keys.Items()) {
-		isKept := next.keys.Has(key.ID) && rawjson.Equal(key.Text, s.keys.Find(key.ID))
+		isSame := func(other metadata.Item[string]) bool {
+			return other.ID == key.ID && rawjson.Equal(other.Text, key.Text)
+		}
+		isKept := slices.ContainsFunc(s.keys.Items(), isSame) && slices.ContainsFunc(next.keys.Items(), isSame)
 		if s.keys.Has(key.ID) && !isKept {
 			return fmt.Errorf("encryption key %s must stay unchanged", key.ID)
 		}
