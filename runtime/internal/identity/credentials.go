@@ -49,10 +49,13 @@ func WithoutTrackers(credentials []string) (rest []string) {
 			for i, cookie := range cookies {
 				cookies[i] = strings.TrimSpace(cookie)
 			}
-			if cookies = slices.DeleteFunc(cookies, secretname.IsTracker); len(cookies) == 0 {
+			others := slices.DeleteFunc(slices.Clone(cookies), secretname.IsTracker)
+			if len(others) == 0 {
 				continue
 			}
-			credential = "cookie\n" + strings.Join(cookies, "; ")
+			if len(others) < len(cookies) { // otherwise earlier releases get the same digest
+				credential = "cookie\n" + strings.Join(others, "; ")
+			}
 		}
 		rest = append(rest, credential)
 	}
