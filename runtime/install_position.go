@@ -94,28 +94,6 @@ func detectBypass(w http.ResponseWriter, h Handler) (http.ResponseWriter, Handle
 	}
 }
 
-// stopContextReuse calls entry.StopContextReuse, and notes the result for checkEchoContext.
-func (g *Guard) stopContextReuse(server http.Handler) {
-	if entry.StopContextReuse(server) {
-		g.hasOwnEchoContexts.Store(true)
-	}
-}
-
-// checkEchoContext refuses a mutation if Echo could give its context to another request while the
-// guard or the handler still uses it.
-func (g *Guard) checkEchoContext(r *http.Request, state *requestState) error {
-	isUnguarded := g.store == nil && !state.position.WrapsServer() // runs as if there were no guard
-	hasOwnContext := g.hasOwnEchoContexts.Load() && !state.hasPooledContext
-	if !state.op.isMutation() || isUnguarded || hasOwnContext {
-		return nil
-	}
-	if _, hasDeadline := r.Context().Deadline(); !hasDeadline || !routers.HasLeftEchoGoroutine(state.hasPooledContext) {
-		return nil
-	}
-	return misconfiguredError("Echo would reuse the context of a handler that outlives its timeout middleware; " +
-		"use middleware.ContextTimeout instead, or pass your *echo.Echo to echov4.Protect or echov5.Protect")
-}
-
 // warnAboutPosition logs once that a commit passed through authentication whose rejections the
 // guard can't see.
 func (g *Guard) warnAboutPosition(r *http.Request, state *requestState) {

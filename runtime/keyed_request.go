@@ -180,6 +180,7 @@ func (k *keyedRequest) runOrAwaitOtherNode() error {
 		if holder == nil {
 			return err
 		}
+		k.progress.setRunning(false)
 		if done, err := k.respondFromRecord(holder); done {
 			return err
 		}

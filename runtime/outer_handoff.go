@@ -35,6 +35,9 @@ type pendingResponse struct {
 	tracked *trackedCommit
 	// hasHandlerPanic is true if the inner layer propagated a handler's panic to the middleware.
 	hasHandlerPanic atomic.Bool
+	// isRunning is true once a keyed request outlives a disconnect. Until then it must be canceled, or
+	// an abandoned drop could be applied much later.
+	isRunning atomic.Bool
 
 	mu      sync.Mutex
 	state   holdState
@@ -204,6 +207,13 @@ func (p *progress) join(response *pendingResponse) {
 }
 
 func (p *progress) advanceTo(later subrequest.Stage) { p.stage = later }
+
+// setRunning sets pendingResponse.isRunning, if there is an outer layer.
+func (p *progress) setRunning(isRunning bool) {
+	if p.response != nil {
+		p.response.isRunning.Store(isRunning)
+	}
+}
 
 // endsInFinish reports whether exchange.finish is running or will run.
 func (p *progress) endsInFinish() bool { return p.stage >= subrequest.AwaitingMiddlewares }

@@ -86,7 +86,7 @@ var adviceByReason = map[string]string{
 	"no-principal": "if the credentials are valid, call runtime.WithPrincipal before the guard: " +
 		"install Middleware after authentication, inside runtime.Protect",
 	"short-key": "to accept short keys, set each user's principal with runtime.WithPrincipal before the guard, " +
-		"or set Config.SingleUser if the server has no users",
+		"or set Config.SingleUser if the server has no users; a principal such as guest, or one that ends in /, : or |, names no user",
 	"caller-unchecked": "call runtime.WithPrincipal only before the guard or, on a catalog, implement listNamespaces",
 }
 

@@ -34,7 +34,9 @@ func serve(c echo.Context, wrap func(http.Handler) http.Handler, next echo.Handl
 	}
 	p := &middlewareCall{c: c, next: next, request: entry.Mark(c.Request(), c.Echo()), response: c.Response()}
 	p.chain = entry.Chain{Handler: p, Subrequests: subrequests, Router: c.Echo(), IsMounted: c.Get(entry.ErrorWriterName) != nil}
-	p.chain.MayBeReused = c.Get(entry.ContextName) == nil
+	if c.Get(entry.ContextName) == nil {
+		p.chain.PooledBy = c.Echo()
+	}
 	wrap(&p.chain).ServeHTTP(p.response, p.request)
 	if p.chain.Failure.IsPassedOn {
 		maps.Copy(p.response.Header(), p.header)
@@ -70,7 +72,15 @@ func (p *middlewareCall) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	c.SetRequest(r)
 	if w != p.response {
-		c.SetResponse(echo.NewResponse(w, c.Echo()))
+		link := w
+		if p.chain.PooledBy != nil {
+			// middleware.Timeout may put its writer back after Echo has reused p.response, which w
+			// wraps. That cycle would overflow the stack.
+			temporary := echo.NewResponse(w, c.Echo())
+			defer func(client http.ResponseWriter) { temporary.Writer = client }(p.response.Writer)
+			link = temporary
+		}
+		c.SetResponse(echo.NewResponse(link, c.Echo()))
 		c.Response().Status = http.StatusOK // Echo's default
 		defer c.SetResponse(p.response)
 		defer c.SetRequest(p.request) // r's context ends with its transaction

@@ -34,7 +34,9 @@ func serve(c *echo.Context, wrap func(http.Handler) http.Handler, next echo.Hand
 	}
 	p := &middlewareCall{c: c, next: next, request: entry.Mark(c.Request(), c.Echo()), response: c.Response()}
 	p.chain = entry.Chain{Handler: p, Subrequests: subrequests, Router: c.Echo(), IsMounted: c.Get(entry.ErrorWriterName) != nil}
-	p.chain.MayBeReused = c.Get(entry.ContextName) == nil
+	if c.Get(entry.ContextName) == nil {
+		p.chain.PooledBy = c.Echo()
+	}
 	wrap(&p.chain).ServeHTTP(p.response, p.request)
 	if p.chain.Failure.IsPassedOn {
 		maps.Copy(p.response.Header(), p.header)

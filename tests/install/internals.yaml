@@ -57,13 +57,13 @@
   tests:
     tests/routers: [TestFiber2MiddlewareIsRejected, TestFiber3MiddlewareIsRejected]
 
-- relies-on: Echo's ServeHTTP as its outermost function on the call stack
+- relies-on: Echo's ServeHTTP and http.TimeoutHandler's goroutine on the call stack
   why: >-
-    Behind timeout middleware it is missing, and Echo reuses the context of a running handler. The
+    Behind timeout middleware the former is missing, and Echo reuses the context of a running handler. The
     response writer's type is the same in safe setups, so it can't tell us when to refuse.
   if-it-changes: If the guard can't reach the Echo, it refuses every mutation that has a deadline.
   tests:
-    tests/middleware: [TestTimeoutInUnreachableEcho]
+    tests/middleware: [TestTimeoutInUnreachableEcho, TestSafeEchoTimeoutsAreAccepted]
 
 - relies-on: >-
     The private conn field of bun's query builders, and bun's method names at a fixed depth of the

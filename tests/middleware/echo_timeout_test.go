@@ -16,6 +16,7 @@ import (
 	echo5 "github.com/labstack/echo/v5"
 	middleware5 "github.com/labstack/echo/v5/middleware"
 
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/codec"
 	"github.com/onceberg/onceberg/runtime/echov4"
@@ -101,6 +102,9 @@ func timedServer(e timedEcho, setup string, guard *runtime.Guard, op *runtime.Op
 		server := runtime.Protect(e.Handler, guard, op)
 		e.mount(routes)
 		return server
+	case "around the Echo":
+		e.add(op.Method, op.Path, h, nil)
+		return runtime.Protect(runtime.Middleware(guard, []*runtime.Operation{op})(e.Handler), guard, op)
 	case "hidden Echo":
 		e.add(op.Method, op.Path, h, guard)
 		return runtime.Protect(http.StripPrefix("", e), guard, op)
@@ -115,11 +119,15 @@ func TestHandlerBehindTimeoutKeepsItsEchoContext(t *testing.T) {
 	order := keyed(http.MethodPost, "/orders", http.StatusOK, nil)
 	order.CheckKey = func(string) error { return nil }
 	operations := map[string]*runtime.Operation{"Iceberg": keyed(http.MethodPost, "/v1/namespaces", http.StatusOK, nil), "shop": order}
+	setups := []string{"Middleware", "Echo's Protect", "Mount", "Protect before Mount", "generated handler", "around the Echo", "hidden Echo"}
 	for _, name := range []string{"echo4", "echo4 with Timeout", "echo5"} {
-		for _, setup := range []string{"Middleware", "Echo's Protect", "Mount", "Protect before Mount", "generated handler", "hidden Echo"} {
+		for _, setup := range setups {
 			for api, op := range operations {
 				for _, request := range []string{"keyed disconnect", "keyed timeout", "keyless disconnect", "keyless timeout"} {
 					t.Run(fmt.Sprint(name, "/", setup, "/", api, "/", request), func(t *testing.T) {
+						if name != "echo4 with Timeout" && request != "keyed disconnect" {
+							testkit.SkipWithRaceDetector(t, "Echo's WrapMiddleware has a data race when its middleware returns early")
+						}
 						synctest.Test(t, func(t *testing.T) { testContextIsKept(t, newTimedEcho(name, op), setup, op, request) })
 					})
 				}
@@ -176,6 +184,13 @@ func testContextIsKept(t *testing.T, e timedEcho, setup string, op *runtime.Oper
 // opaqueWriter hides the writer that it wraps.
 type opaqueWriter struct{ http.ResponseWriter }
 
+// asIfListening gives h's requests the context of an http.Server.
+func asIfListening(h http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		h.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), http.ServerContextKey, &http.Server{Handler: h})))
+	})
+}
+
 func TestTimeoutInUnreachableEcho(t *testing.T) {
 	t.Parallel()
 	timeout := func(next http.Handler) http.Handler { return http.TimeoutHandler(next, time.Minute, "") }
@@ -219,7 +234,7 @@ func TestTimeoutInUnreachableEcho(t *testing.T) {
 				return c.String(200, "{}")
 			}, append(test.middleware, echov4.Middleware(guard, []*runtime.Operation{op}))...)
 
-			got := send(runtime.Protect(timeout(e), guard, op), "POST /v1/namespaces", newKey())
+			got := send(asIfListening(runtime.Protect(timeout(e), guard, op)), "POST /v1/namespaces", newKey())
 			if !test.isRefused {
 				wantResponse(t, got, 200, "{}", false)
 			} else if got.Code != 500 || runs != 0 || !strings.Contains(got.Body.String(), "ContextTimeout") {
@@ -227,12 +242,87 @@ func TestTimeoutInUnreachableEcho(t *testing.T) {
 			}
 		})
 	}
+}
 
-	t.Run("Echo 5 with ContextTimeout", func(t *testing.T) {
-		guard, op := guardOn(t, newRecords(t), runtime.Config{}), keyed(http.MethodPost, "/v1/namespaces", http.StatusOK, nil)
-		e := echo5.New()
-		e.Use(middleware5.ContextTimeout(time.Minute), echov5.Middleware(guard, []*runtime.Operation{op}))
-		e.POST(op.Path, func(c *echo5.Context) error { return c.String(200, "{}") })
-		wantResponse(t, send(runtime.Protect(timeout(e), guard, op), "POST /v1/namespaces", newKey()), 200, "{}", false)
+func TestSafeEchoTimeoutsAreAccepted(t *testing.T) {
+	t.Parallel()
+	op := keyed(http.MethodPost, "/v1/namespaces", http.StatusOK, nil)
+	operations := []*runtime.Operation{op}
+	timeout := middleware4.TimeoutWithConfig(middleware4.TimeoutConfig{Timeout: time.Minute}) //nolint:staticcheck // still in use
+	create := func(c echo4.Context) error { return c.String(200, "{}") }
+	for name, build := range map[string]func(*runtime.Guard) http.Handler{
+		"Echo 5 with ContextTimeout": func(guard *runtime.Guard) http.Handler {
+			e := echo5.New()
+			e.Use(middleware5.ContextTimeout(time.Minute), echov5.Middleware(guard, operations))
+			e.POST(op.Path, func(c *echo5.Context) error { return c.String(200, "{}") })
+			return asIfListening(runtime.Protect(http.TimeoutHandler(e, time.Minute, ""), guard, op))
+		},
+		"an Echo inside a protected one": func(guard *runtime.Guard) http.Handler {
+			front, inner := echo4.New(), echo4.New()
+			inner.POST(op.Path, create, echov4.Middleware(guard, operations))
+			front.Any("/*", echo4.WrapHandler(inner), timeout)
+			return runtime.Protect(front, guard, op)
+		},
+		"the application's own context": func(guard *runtime.Guard) http.Handler {
+			e := echo4.New()
+			e.Use(func(next echo4.HandlerFunc) echo4.HandlerFunc {
+				return func(c echo4.Context) error { return next(e.NewContext(c.Request(), c.Response())) }
+			}, timeout)
+			echov4.Protect(e, guard, op)
+			e.POST(op.Path, create)
+			return e
+		},
+		"a direct call in a test": func(guard *runtime.Guard) http.Handler {
+			h := middleware4.ContextTimeout(time.Minute)(echov4.Middleware(guard, operations)(create))
+			return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _ = h(echo4.New().NewContext(r, w)) })
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			server := build(guardOn(t, newRecords(t), runtime.Config{}))
+			wantResponse(t, send(server, "POST /v1/namespaces", newKey()), 200, "{}", false)
+		})
+	}
+}
+
+// By the time that such a request ran, another client could have recreated the object.
+func TestDisconnectCancelsRequestThatHasNotStarted(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		guard, op := guardOn(t, newRecords(t), runtime.Config{}), keyed(http.MethodDelete, "/v1/namespaces/n", http.StatusNoContent, nil)
+		inner := runtime.Middleware(guard, []*runtime.Operation{op})(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+			t.Error("the abandoned request ran")
+		}))
+		slowAuthentication := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			select {
+			case <-r.Context().Done():
+			case <-time.After(5 * time.Second):
+				inner.ServeHTTP(w, r)
+			}
+		})
+		ctx, disconnect := context.WithCancel(t.Context())
+		time.AfterFunc(time.Second, disconnect)
+		r := httptest.NewRequestWithContext(ctx, op.Method, op.Path, nil)
+		r.Header.Set("Idempotency-Key", newKey())
+		serve(runtime.Protect(slowAuthentication, guard, op), r)
 	})
+}
+
+// Timeout middleware behind the guard puts its writer back into a context that Echo has reused.
+func TestLateTimeoutMiddlewareMakesNoCycle(t *testing.T) {
+	t.Parallel()
+	guard, op := guardOn(t, newRecords(t), runtime.Config{}), keyed(http.MethodPost, "/orders", http.StatusOK, nil)
+	var restore func()
+	h := echov4.Middleware(guard, []*runtime.Operation{op})(func(c echo4.Context) error {
+		writer := c.Response().Writer
+		restore = func() { c.Response().Writer = writer }
+		return c.NoContent(200)
+	})
+	c := echo4.New().NewContext(httptest.NewRequest(op.Method, op.Path, nil), httptest.NewRecorder())
+	if err := h(c); err != nil {
+		t.Fatal(err)
+	}
+	restore()
+	if c.Response().Header() == nil { // a cycle would overflow the stack
+		t.Error("the response has no header")
+	}
 }

@@ -118,24 +118,38 @@ func IsFiberMiddleware() bool {
 	})
 }
 
-// HasLeftEchoGoroutine reports whether the caller runs among Echo's middleware, but not on the
-// goroutine of Echo's ServeHTTP, as it does behind middleware.Timeout. isInEcho is true if the
-// caller knows the first part, which the stack may not show.
-//
-// The response writer's type can't show that: it is the same behind an http.TimeoutHandler around
-// the whole Echo, which is safe, and any middleware can hide it.
-func HasLeftEchoGoroutine(isInEcho bool) bool {
+// Stack describes the calling goroutine, to show whether timeout middleware inside Echo has started it.
+// The response writer's type can't: it is the same behind an http.TimeoutHandler around the whole
+// Echo, which is safe, and any middleware can hide it.
+type Stack struct {
+	// StartsInTimeoutHandler is true if http.TimeoutHandler, which middleware.Timeout uses, started it.
+	StartsInTimeoutHandler bool
+	// StartsInEcho is true if it ran Echo's middleware before any call to Echo's ServeHTTP.
+	StartsInEcho bool
+	// ServesEcho is true if it is inside Echo's ServeHTTP.
+	ServesEcho bool
+}
+
+// ReadStack describes the calling goroutine.
+func ReadStack() (s Stack) {
 	var callers [256]uintptr
 	count := runtime.Callers(2, callers[:])
 	if count == len(callers) { // the outermost frames are missing
-		return false
+		return Stack{ServesEcho: true}
 	}
-	for i := count - 1; i >= 0; i-- {
-		if frame := runtime.FuncForPC(callers[i] - 1); isInModule(frame, callers[i]-1, "labstack/echo") {
-			return !strings.HasSuffix(frame.Name(), ".(*Echo).ServeHTTP")
+	for _, pc := range slices.Backward(callers[:count]) {
+		caller := runtime.FuncForPC(pc - 1)
+		switch name := caller.Name(); {
+		case strings.HasSuffix(name, ".(*Echo).ServeHTTP"):
+			s.ServesEcho = true
+			return s
+		case strings.HasPrefix(name, "net/http.(*timeoutHandler).ServeHTTP."):
+			s.StartsInTimeoutHandler = true
+		case !s.StartsInEcho:
+			s.StartsInEcho = isInModule(caller, pc-1, "labstack/echo")
 		}
 	}
-	return isInEcho
+	return s
 }
 
 // isInModule tests a function's file, because an inlined closure is named after its caller's package.
