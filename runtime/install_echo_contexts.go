@@ -49,7 +49,7 @@ func (c *echoContexts) check(r *http.Request, pooledBy http.Handler) error {
 	if isOutermostSafe && !isPooled {
 		return nil
 	}
-	if _, hasDeadline := r.Context().Deadline(); !hasDeadline {
+	if _, hasDeadline := r.Context().Deadline(); !hasDeadline || !routers.MayHaveEcho() { // reading the stack is slow
 		return nil
 	}
 

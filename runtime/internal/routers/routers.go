@@ -14,6 +14,7 @@ import (
 	"net/http"
 	"reflect"
 	"runtime"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -117,6 +118,15 @@ func IsFiberMiddleware() bool {
 		return strings.Contains(caller.Name(), ".HTTPMiddleware.") && isInModule(caller, pc-1, "gofiber/")
 	})
 }
+
+// MayHaveEcho returns false if the binary is known not to contain Echo.
+var MayHaveEcho = sync.OnceValue(func() bool {
+	info, ok := debug.ReadBuildInfo()
+	if !ok || len(info.Deps) == 0 {
+		return true
+	}
+	return slices.ContainsFunc(info.Deps, func(m *debug.Module) bool { return strings.Contains(m.Path, "labstack/echo") })
+})
 
 // Stack describes the calling goroutine, to show whether timeout middleware inside Echo has started it.
 // The response writer's type can't: it is the same behind an http.TimeoutHandler around the whole
