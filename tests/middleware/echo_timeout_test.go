@@ -119,7 +119,9 @@ func TestHandlerBehindTimeoutKeepsItsEchoContext(t *testing.T) {
 	order := keyed(http.MethodPost, "/orders", http.StatusOK, nil)
 	order.CheckKey = func(string) error { return nil }
 	operations := map[string]*runtime.Operation{"Iceberg": keyed(http.MethodPost, "/v1/namespaces", http.StatusOK, nil), "shop": order}
-	setups := []string{"Middleware", "Echo's Protect", "Mount", "Protect before Mount", "generated handler", "around the Echo", "hidden Echo"}
+	setups := []string{
+		"Middleware", "Echo's Protect", "Mount", "Protect before Mount", "generated handler", "around the Echo", "hidden Echo",
+	}
 	for _, name := range []string{"echo4", "echo4 with Timeout", "echo5"} {
 		for _, setup := range setups {
 			for api, op := range operations {

@@ -150,7 +150,8 @@ func TestOtherAPIGets404And405(t *testing.T) {
 		s := newShop(v, signIn)
 		s.mount(functions{getOrder: sends(new(200)), payOrder: sends(new(201))}.routes(guard))
 		for request, want := range map[string]string{
-			"GET /orders/1/nope": "404 ", "POST /customers/1/addresses/2": "404 ", "GET /orders/1/pay": "405 POST", "DELETE /orders/1": "405 GET",
+			"GET /orders/1/nope": "404 ", "POST /customers/1/addresses/2": "404 ",
+			"GET /orders/1/pay": "405 POST", "DELETE /orders/1": "405 GET",
 		} {
 			w := v.send(s, request)
 			if got := fmt.Sprint(w.Code, " ", strings.TrimPrefix(w.Header().Get("Allow"), "OPTIONS, ")); got != want {
