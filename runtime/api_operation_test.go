@@ -54,7 +54,7 @@ func TestGuardErrorsHaveProblemTypes(t *testing.T) {
 		op := new(*placeOrder)
 		op.ErrorMediaType = "application/problem+json"
 		server := guarded(t, func(*runtime.Config) {}, func(w http.ResponseWriter, _ *http.Request) error {
-			time.Sleep(20 * time.Second)
+			<-time.After(20 * time.Second)
 			w.WriteHeader(http.StatusBadGateway)
 			return nil
 		}, op)
@@ -69,7 +69,7 @@ func TestGuardErrorsHaveProblemTypes(t *testing.T) {
 		go server.send(order)
 		synctest.Wait()
 		wantType(order, 409, "urn:onceberg:IdempotencyKeyInProgressException")
-		time.Sleep(time.Minute)
+		<-time.After(time.Minute)
 		wantType(order, 500, "urn:onceberg:CommitStateUnknownException")
 		order.body = `{"item":"tea"}`
 		wantType(order, 422, "urn:onceberg:IdempotencyKeyReusedException")

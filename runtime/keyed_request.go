@@ -95,15 +95,20 @@ func (k *keyedRequest) serveKeyed() error {
 	if !state.isIceberg && len(k.w.Header()) > 0 {
 		k.preset = k.w.Header().Clone()
 	}
-	if state.op.needsPrincipal() && Principal(k.r.Context()) == "" && !g.cfg.SingleUser {
-		k.history.NoteCaller(k.keyedCredentials(k.comparedCredentials()))
-	}
+	k.noteCaller()
 
 	// DuckDB's commits get their key from the proxy, and may be resent without it.
 	if k.traits.IsCheckedCommit && recovery.ClientOf(k.r.Header).AcceptsBareSuccess {
 		defer k.progress.finally(k.startKeyedCommit())
 	}
 	return k.runOrAwaitDuplicate()
+}
+
+// noteCaller adds the caller's credentials to the reservation if nothing else identifies the caller.
+func (k *keyedRequest) noteCaller() {
+	if k.state.op.needsPrincipal() && Principal(k.r.Context()) == "" && !k.g.cfg.SingleUser {
+		k.history.NoteCaller(k.keyedCredentials(k.comparedCredentials()))
+	}
 }
 
 // checkSetup refuses a request whose retry the guard couldn't handle safely from its position in the
