@@ -39,11 +39,13 @@ func (k *keyedRequest) handlerUnlessAbandoned() Handler {
 // checkLateCommit returns nil if the request may run.
 func (k *keyedRequest) checkLateCommit() error {
 	arrivedAt, isCounted := k.g.arrivals.TimeOf(k.r.Context(), k.r.Header.Get(k.state.op.KeyHeader))
+	// Clients retry a commit immediately after a broken connection. For any request behind the outer
+	// layer, timeout middleware may already have returned, which would lose the response.
+	if k.r.Context().Err() != nil && (isCounted || k.progress.response != nil) {
+		return notExecutedError("client-disconnected", "The request was not executed")
+	}
 	if !isCounted {
 		return nil
-	}
-	if k.r.Context().Err() != nil { // clients retry immediately after a broken connection
-		return notExecutedError("client-disconnected", "The request was not executed")
 	}
 	// The guard loads a view before it is replaced, which would make every such request late. That
 	// time can be excluded, because a view has no files for the client to delete. Table commits

@@ -328,3 +328,33 @@ func TestLateTimeoutMiddlewareMakesNoCycle(t *testing.T) {
 		t.Error("the response has no header")
 	}
 }
+
+// Timeout middleware has seen such a disconnect and returned, so the response would be lost.
+func TestDisconnectBeforeHandlerLeavesRequestToItsRetry(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		guard, op, runs := guardOn(t, newRecords(t), runtime.Config{}), keyed(http.MethodPost, "/orders", http.StatusOK, nil), 0
+		op.CheckKey = func(string) error { return nil }
+		inner := runtime.Middleware(guard, []*runtime.Operation{op})(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			runs++
+			_, _ = io.WriteString(w, "{}")
+		}))
+		ignoresContext := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			<-time.After(2 * time.Second)
+			inner.ServeHTTP(w, r)
+		})
+		server, key := runtime.Protect(http.TimeoutHandler(ignoresContext, time.Minute, ""), guard, op), newKey()
+
+		ctx, disconnect := context.WithCancel(t.Context())
+		time.AfterFunc(time.Second, disconnect)
+		r := httptest.NewRequestWithContext(ctx, op.Method, op.Path, strings.NewReader(requestBody))
+		r.Header = http.Header{"Idempotency-Key": {key}, "Content-Type": {"application/json"}}
+		serve(server, r)
+		<-time.After(10 * time.Second)
+
+		wantResponse(t, send(server, "POST /orders", key), 200, "{}", false)
+		if runs != 1 {
+			t.Errorf("the handler ran %d times, want 1", runs)
+		}
+	})
+}
