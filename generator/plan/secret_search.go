@@ -2,6 +2,7 @@ package plan
 
 import (
 	"cmp"
+	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -52,7 +53,16 @@ func (b *builder) findErrorSecrets(op *Operation) []Secret {
 
 // secretsIn returns the secret fields of schemas. If there are too many, it returns their enclosing
 // objects instead, at the deepest level that stays within the limit.
-func (b *builder) secretsIn(schemas []*document.Node) []Secret {
+func (b *builder) secretsIn(schemas []*document.Node) (found []Secret) {
+	var key string // many operations return the same schemas, or share their errors
+	for _, schema := range schemas {
+		key += fmt.Sprintf("%p", schema)
+	}
+	if known, ok := b.index.results[key]; ok {
+		return slices.Clone(known)
+	}
+	defer func() { b.index.results[key] = slices.Clone(found) }()
+
 	found, ok := b.index.search(schemas, 0, maxVisits)
 	if ok {
 		return found
@@ -162,13 +172,11 @@ func (s *secretSearch) visit(at document.Pointer, schema *document.Node, outer [
 
 // addProperties adds the secret properties that a schema declares itself.
 func (s *secretSearch) addProperties(at document.Pointer, schema *document.Node) {
-	for name, property := range schema.Get("properties").Members() {
-		switch {
-		case !s.isSecretProperty(schema, name, property):
-		case s.credentials[schema]: // every setting in a credential is secret, whatever its name
+	for _, name := range s.ownSecrets[schema] {
+		if s.credentials[schema] { // every setting in a credential is secret, whatever its name
 			s.found = append(s.found, Secret{Pointer: string(at.To(name))})
-		default:
-			s.found = append(s.found, s.secretsOf(at.To(name), property)...)
+		} else {
+			s.found = append(s.found, s.secretsOf(at.To(name), schema.At("properties", name))...)
 		}
 	}
 }

@@ -128,8 +128,10 @@ type secretIndex struct {
 	credentials map[*document.Node]bool             // component schemas named like credentials
 	properties  map[string]bool                     // all property names
 	parents     map[*document.Node][]*document.Node // the schemas that contain each schema
+	ownSecrets  map[*document.Node][]string         // the secret properties that each schema declares
 	hasSecret   map[*document.Node]bool
 	parts       map[*document.Node][]secretPart // caches partsWithSecrets
+	results     map[string][]Secret             // caches secretsIn
 }
 
 func newSecretIndex(spec *document.Document, opts Options) *secretIndex {
@@ -141,8 +143,8 @@ func newSecretIndex(spec *document.Document, opts Options) *secretIndex {
 		}
 	}
 	return &secretIndex{
-		spec: spec, opts: opts, isIceberg: spec.IsIceberg(),
-		credentials: credentials, secretNames: map[string]bool{}, properties: map[string]bool{},
+		spec: spec, opts: opts, isIceberg: spec.IsIceberg(), results: map[string][]Secret{},
+		credentials: credentials, secretNames: map[string]bool{}, properties: map[string]bool{}, ownSecrets: map[*document.Node][]string{},
 		parents: map[*document.Node][]*document.Node{}, hasSecret: map[*document.Node]bool{}, parts: map[*document.Node][]secretPart{},
 	}
 }
@@ -156,6 +158,7 @@ func (x *secretIndex) addSchema(schema *document.Node) {
 	for name, property := range schema.Get("properties").Members() {
 		x.properties[name] = true
 		if x.isSecretProperty(schema, name, property) {
+			x.ownSecrets[schema] = append(x.ownSecrets[schema], name)
 			x.markSecret(schema)
 			x.addSchema(x.spec.Resolve(property)) // for the names of its properties
 		}
