@@ -4,6 +4,8 @@ import (
 	"iter"
 	"slices"
 	"strings"
+
+	"github.com/onceberg/onceberg/generator/internal/extension"
 )
 
 // Methods are the HTTP methods that a path item can have, in lower case.
@@ -197,10 +199,12 @@ func walkObjects(valueType string, p Pointer, n *Node, visit func(object string,
 }
 
 // RemoveProse removes descriptions, summaries, examples, and all extensions except those for Go
-// names, leaving only what defines the interface.
+// names and Swagger's lists, leaving only what defines the interface.
 func (d *Document) RemoveProse() {
 	walkObjects("spec", "", d.Root, func(object string, _ Pointer, n *Node) {
-		n.deleteFields(func(f Field) bool { return fieldType(object, f.Name) == "" && !affectsGoNames(f.Name) })
+		n.deleteFields(func(f Field) bool {
+			return fieldType(object, f.Name) == "" && !affectsGoNames(f.Name) && f.Name != extension.SplitDecoded
+		})
 		if object == "response" && !n.Has("$ref") {
 			n.Set("description", NewString("")) // OpenAPI requires one
 		}

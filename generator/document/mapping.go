@@ -121,6 +121,9 @@ func (d *Document) addImplicitMapping(base string, subtypes map[string][]string)
 		if len(values) == 0 {
 			values = []string{own[name]}
 		}
+		if d.Lookup(SchemaPointer(name)).Get("x-class").Str() == own[name] && !slices.Contains(taken, name) {
+			values = append(values, name) // clients from other generators ignore x-class
+		}
 		for _, value := range values {
 			mapping.Set(value, NewString(SchemaPointer(name).Ref()))
 		}

@@ -215,6 +215,18 @@ func (n *Node) Clone() *Node {
 	return &c
 }
 
+// size returns the number of nodes in the tree.
+func (n *Node) size() int {
+	size := 1
+	for _, f := range n.Fields {
+		size += f.Value.size()
+	}
+	for _, item := range n.Items {
+		size += item.size()
+	}
+	return size
+}
+
 // NewString returns a string node.
 func NewString(text string) *Node { return &Node{Kind: String, Text: text} }
 

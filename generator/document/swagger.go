@@ -14,11 +14,17 @@ import (
 type swaggerConverter struct {
 	*bundler
 	warnings []*Error
+	// copiesLeft is how many more nodes newContent may copy.
+	copiesLeft int
 }
+
+// Each operation and media type gets a copy of an inline schema. Together, the copies may have
+// maxGrowth times as many nodes as the spec, plus freeCopies.
+const maxGrowth, freeCopies = 10, 100_000
 
 // convertSwagger converts everything except schemas, which the bundler converts as it finds them.
 func (b *bundler) convertSwagger() (warnings []*Error) {
-	c := &swaggerConverter{bundler: b}
+	c := &swaggerConverter{bundler: b, copiesLeft: freeCopies + maxGrowth*b.spec.Root.size()}
 	root := c.spec.Root
 	original, _ := c.read(c.spec.File) // keeps both layouts, so that every $ref resolves as written
 	for _, section := range [][2]string{
@@ -35,13 +41,23 @@ func (b *bundler) convertSwagger() (warnings []*Error) {
 	c.convertComponents(root.Get("components"))
 	c.inline(root.Get("paths"))
 	for path, item := range c.spec.PathItems() {
+		if c.copiesLeft < 0 {
+			break
+		} else if hasRef(item) { // probably to another file
+			c.copiesLeft += maxGrowth * c.inline(item).size()
+		}
 		at := Pointer("/paths").To(path)
-		inherited := c.convertParameters(c.inline(item), at)
+		inherited := c.convertParameters(item, at)
 		for _, method := range Methods {
 			if item.Has(method) {
 				c.convertOperation(c.inline(item.Get(method)), inherited, at.To(method))
 			}
 		}
+	}
+	if c.copiesLeft < 0 {
+		root.setLoadError("the spec grows too large as OpenAPI 3, where each operation and media type has a copy of an inline schema; " +
+			"move such schemas to definitions, or list fewer media types in consumes and produces")
+		root.Delete("paths") // the unconverted ones would cause false errors
 	}
 	root.Delete("host", "schemes", "consumes", "produces")
 	root.Rename("swagger", "openapi")
@@ -127,6 +143,12 @@ func convertSwaggerSchema(n *Node) {
 	if values := n.Get("enum").Elements(); n.Get("type").Str() == "array" && len(values) > 0 && values[0].Kind != Array {
 		n.object("items").addMissingFields(NewObject("enum", n.Get("enum")))
 		n.Delete("enum")
+	}
+	if n.Has("x-class") { // go-swagger's name for it
+		n.addMissingFields(NewObject("x-discriminator-value", n.Get("x-class").Clone()))
+	}
+	if n.Get("format").Str() == "duration" { // Swagger doesn't define it, and its tools disagree
+		n.Set("format", NewString("swagger-duration"))
 	}
 	if n.Get("type").Str() == "file" {
 		n.Get("type").Text = "string"

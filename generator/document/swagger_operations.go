@@ -9,6 +9,7 @@ import (
 	"github.com/getkin/kin-openapi/openapi2conv"
 	"github.com/getkin/kin-openapi/openapi3"
 
+	"github.com/onceberg/onceberg/generator/internal/extension"
 	"github.com/onceberg/onceberg/generator/internal/media"
 )
 
@@ -133,6 +134,9 @@ func (c *swaggerConverter) convertParameter(p *Node, at Pointer) {
 	list := &openapi2.Parameter{In: "query", Type: &openapi3.Types{"array"}, CollectionFormat: format.Text}
 	v3, _, _, _ := openapi2conv.ToV3Parameter(nil, list, nil) // cannot fail for a query parameter
 	in := p.Get("in").Str()
+	if format.Text == "csv" && (in == "query" || in == "path") {
+		p.Set(extension.SplitDecoded, NewBool(true))
+	}
 	switch hasStyles := in == "query" || in == "formData"; {
 	case hasStyles && v3.Value.Style != "":
 		p.Set("style", NewString(v3.Value.Style))
@@ -147,20 +151,19 @@ func (c *swaggerConverter) convertParameter(p *Node, at Pointer) {
 // convertBody returns the request body for a body parameter or a list of form parameters. A
 // parameter overrides an earlier one with the same name.
 func (c *swaggerConverter) convertBody(operation *Node, parameters []*Node, at Pointer) *Node {
-	consumes := c.mediaTypes(operation, "consumes")
 	body := parameters[len(parameters)-1].Clone()
 	if body.Get("in").Str() == "formData" {
-		return c.convertForm(parameters, consumes, at)
+		return c.convertForm(operation, parameters, at)
 	}
 	if !body.Has("schema") && body.Has("type") {
 		c.convertParameter(body, at)
 	}
-	body.Set("content", newContent(consumes, NewObject("schema", body.object("schema"))))
+	body.Set("content", c.newContent(c.mediaTypes(operation, "consumes"), NewObject("schema", body.object("schema"))))
 	body.Delete("name", "in", "schema")
 	return body
 }
 
-func (c *swaggerConverter) convertForm(parameters []*Node, consumes []string, at Pointer) *Node {
+func (c *swaggerConverter) convertForm(operation *Node, parameters []*Node, at Pointer) *Node {
 	fields := NewObject()
 	for _, p := range parameters {
 		fields.Set(p.Get("name").Text, p.Clone())
@@ -191,19 +194,22 @@ func (c *swaggerConverter) convertForm(parameters []*Node, consumes []string, at
 	}
 
 	// Specs often declare JSON for all operations, but a form parameter is always sent in a form.
-	consumes = slices.DeleteFunc(consumes, func(name string) bool {
-		return media.Base(name) != media.Form && media.Base(name) != media.Multipart
-	})
+	isOther := func(name string) bool { return media.Base(name) != media.Form && media.Base(name) != media.Multipart }
+	consumes := slices.DeleteFunc(c.mediaTypes(operation, "consumes"), isOther)
+	own := operation.Get("consumes").Strings()
 	if len(consumes) == 0 {
 		c.warn(parameters[0], at, "the form is accepted only as %s, because consumes lists no media type for forms; add one", formType)
 		consumes = []string{formType}
+	} else if i := slices.IndexFunc(own, isOther); i >= 0 {
+		c.warn(parameters[0], at, "%s gets 415, because form parameters are read only from forms; "+
+			"declare the fields in a body parameter instead, or remove it from consumes", own[i])
 	}
 	if len(encoding.Fields) > 0 && slices.ContainsFunc(consumes, func(name string) bool { return media.Base(name) == media.Form }) {
 		c.warn(encoding.Fields[0].Value, at, "the form is url.Values in Go, and its lists are neither split nor checked; "+
 			"if clients repeat the field, set collectionFormat: multi")
 	}
 	form := NewObject("schema", NewObject("type", "object", "properties", fields, "required", required), "encoding", encoding)
-	return NewObject("required", NewBool(len(required.Items) > 0), "content", newContent(consumes, form))
+	return NewObject("required", NewBool(len(required.Items) > 0), "content", c.newContent(consumes, form))
 }
 
 func (c *swaggerConverter) convertResponse(response *Node, produces []string, at Pointer) {
@@ -225,7 +231,7 @@ func (c *swaggerConverter) convertResponse(response *Node, produces []string, at
 		c.warn(schema, at, "the file is sent as %s, because produces lists no media type other than JSON; add one", produces[0])
 	}
 	response.Delete("schema")
-	response.Set("content", newContent(produces, NewObject("schema", schema)))
+	response.Set("content", c.newContent(produces, NewObject("schema", schema)))
 }
 
 // typeOf returns the type of a schema, or of the definition that it refers to.
@@ -237,9 +243,12 @@ func (c *swaggerConverter) typeOf(schema *Node) string {
 }
 
 // newContent returns a content object with a copy of value for each media type.
-func newContent(mediaTypes []string, value *Node) *Node {
+func (c *swaggerConverter) newContent(mediaTypes []string, value *Node) *Node {
 	content := NewObject()
 	for _, name := range mediaTypes {
+		if c.copiesLeft -= value.size(); c.copiesLeft < 0 {
+			break
+		}
 		content.Set(name, value.Clone())
 	}
 	return content

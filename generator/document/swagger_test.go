@@ -80,6 +80,11 @@ func TestSwaggerConversion(t *testing.T) {
 			at:     atPost + "/requestBody/required", want: "false", message: "3: the form is accepted only as multipart/form-data",
 		},
 		{
+			name:   "a form whose operation also consumes JSON",
+			source: inSwagger("consumes: [multipart/form-data, application/json], parameters: [{name: f, in: formData, type: file}]", ""),
+			at:     atPost + "/requestBody/required", want: "false", message: "3: application/json gets 415",
+		},
+		{
 			name:   "a shared response stays shared",
 			source: inSwagger("produces: [application/json], responses: {200: {$ref: '#/responses/r'}}", "responses: {r: {schema: {}}}"),
 			at:     atPost + "/responses/200", want: `{"$ref":"#/components/responses/r"}`,
@@ -104,6 +109,14 @@ func TestSwaggerConversion(t *testing.T) {
 			at: "/components/schemas/A",
 			want: `{"discriminator":{"propertyName":"z","mapping":{"A":"#/components/schemas/A","B":"#/components/schemas/B"}},` +
 				`"properties":{"z":{"nullable":true},"a":{"prefixItems":[{"$ref":"#/components/schemas/B"}]}}}`,
+		},
+		{
+			name: "go-swagger's durations and discriminator values",
+			source: inSwagger("", "definitions: {A: {discriminator: z, properties: {d: {type: string, format: duration}}},\n"+
+				"  B: {x-class: b, allOf: [$ref: '#/definitions/A']}}"),
+			at: "/components/schemas/A",
+			want: `{"discriminator":{"propertyName":"z","mapping":{"A":"#/components/schemas/A","b":"#/components/schemas/B",` +
+				`"B":"#/components/schemas/B"}},"properties":{"d":{"type":"string","format":"swagger-duration"}}}`,
 		},
 		{
 			name:   "a $ref into a response",
@@ -138,9 +151,10 @@ func TestSwaggerConversion(t *testing.T) {
 func TestSwaggerCollectionFormats(t *testing.T) {
 	t.Parallel()
 	const list, text = `{"type":"array"}`, `{"type":"string"}`
+	const csv = list + `,"x-onceberg-split-decoded":true`
 	for fields, want := range map[string]string{
-		"query":                           list + `,"style":"form","explode":false`,
-		"query, collectionFormat: csv":    list + `,"style":"form","explode":false`,
+		"query":                           csv + `,"style":"form","explode":false`,
+		"query, collectionFormat: csv":    csv + `,"style":"form","explode":false`,
 		"query, collectionFormat: ssv":    list + `,"style":"spaceDelimited","explode":false`,
 		"query, collectionFormat: pipes":  list + `,"style":"pipeDelimited","explode":false`,
 		"query, collectionFormat: multi":  list + `,"style":"form","explode":true`,
@@ -148,6 +162,7 @@ func TestSwaggerCollectionFormats(t *testing.T) {
 		"query, collectionFormat: commas": text,
 		"header":                          list,
 		"header, collectionFormat: ssv":   text,
+		"path":                            csv,
 		"path, collectionFormat: pipes":   text,
 	} {
 		d, messages := loadSwagger(t, "api", inSwagger("parameters: [{name: a, type: array, in: "+fields+"}]", ""))
@@ -180,6 +195,26 @@ func TestSwaggerMessagesNameTheLine(t *testing.T) {
 		if _, messages := loadSwagger(t, "api", source); !strings.Contains(messages, want) {
 			t.Errorf("%s\ngives the messages %q, want %q", source, messages, want)
 		}
+	}
+}
+
+func TestSwaggerCopiesAreLimited(t *testing.T) {
+	t.Parallel()
+	repeat := func(format string) (list string) {
+		for i := range 60 {
+			list += fmt.Sprintf(format+",", i)
+		}
+		return list
+	}
+	schema := "{properties: {" + repeat("p%d: {type: string}") + "}}"
+	spec := "swagger: 2.0\nconsumes: [" + repeat("application/v%d+json") + "]\n" +
+		"paths: {" + repeat("/p%d: {post: {parameters: [$ref: '#/parameters/B']}}") + "}\n" +
+		"definitions: {A: " + schema + "}\nparameters: {B: {name: b, in: body, schema: "
+	if _, messages := loadSwagger(t, "api", spec+schema+"}}"); !strings.HasPrefix(messages, "1: the spec grows too large") || strings.Count(messages, "\n") != 1 {
+		t.Errorf("an inline schema gives the messages %q, want only a refusal", messages)
+	}
+	if _, messages := loadSwagger(t, "api", spec+"{$ref: '#/definitions/A'}}}"); messages != "" {
+		t.Errorf("a definition gives the messages %q, want none", messages)
 	}
 }
 

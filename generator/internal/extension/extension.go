@@ -25,6 +25,9 @@ const (
 	Parents = "x-onceberg-parents"
 )
 
+// SplitDecoded marks a list parameter whose clients may encode the separating commas, as in Swagger's csv.
+const SplitDecoded = "x-onceberg-split-decoded"
+
 // GoName holds an operation's x-go-name, if it takes effect.
 const GoName = "x-onceberg-go-name"
 
