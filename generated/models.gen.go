@@ -1847,6 +1847,12 @@ func (t *Action) FromMaskAlphanum(value MaskAlphanum) error {
 	return codec.From(&t.union, value, "action", "mask-alphanum")
 }
 
+// WithMaskAlphanum returns a copy that holds value. An error surfaces when it is used.
+func (t Action) WithMaskAlphanum(value MaskAlphanum) Action {
+	codec.KeepError(&t.union, t.FromMaskAlphanum(value))
+	return t
+}
+
 // AsMaskToFixedValue returns the union's MaskToFixedValue variant, or an error if it holds another.
 func (t Action) AsMaskToFixedValue() (value MaskToFixedValue, err error) {
 	return codec.As[MaskToFixedValue](t.union,
@@ -1856,6 +1862,12 @@ func (t Action) AsMaskToFixedValue() (value MaskToFixedValue, err error) {
 // FromMaskToFixedValue sets the union to value, with the discriminator "mask-to-fixed-value".
 func (t *Action) FromMaskToFixedValue(value MaskToFixedValue) error {
 	return codec.From(&t.union, value, "action", "mask-to-fixed-value")
+}
+
+// WithMaskToFixedValue returns a copy that holds value. An error surfaces when it is used.
+func (t Action) WithMaskToFixedValue(value MaskToFixedValue) Action {
+	codec.KeepError(&t.union, t.FromMaskToFixedValue(value))
+	return t
 }
 
 // AsReplaceWithNull returns the union's ReplaceWithNull variant, or an error if it holds another.
@@ -1869,6 +1881,12 @@ func (t *Action) FromReplaceWithNull(value ReplaceWithNull) error {
 	return codec.From(&t.union, value, "action", "replace-with-null")
 }
 
+// WithReplaceWithNull returns a copy that holds value. An error surfaces when it is used.
+func (t Action) WithReplaceWithNull(value ReplaceWithNull) Action {
+	codec.KeepError(&t.union, t.FromReplaceWithNull(value))
+	return t
+}
+
 // AsShowFirst4 returns the union's ShowFirst4 variant, or an error if it holds another.
 func (t Action) AsShowFirst4() (value ShowFirst4, err error) {
 	return codec.As[ShowFirst4](t.union,
@@ -1878,6 +1896,12 @@ func (t Action) AsShowFirst4() (value ShowFirst4, err error) {
 // FromShowFirst4 sets the union to value, with the discriminator "show-first-4".
 func (t *Action) FromShowFirst4(value ShowFirst4) error {
 	return codec.From(&t.union, value, "action", "show-first-4")
+}
+
+// WithShowFirst4 returns a copy that holds value. An error surfaces when it is used.
+func (t Action) WithShowFirst4(value ShowFirst4) Action {
+	codec.KeepError(&t.union, t.FromShowFirst4(value))
+	return t
 }
 
 // AsShowLast4 returns the union's ShowLast4 variant, or an error if it holds another.
@@ -1891,6 +1915,12 @@ func (t *Action) FromShowLast4(value ShowLast4) error {
 	return codec.From(&t.union, value, "action", "show-last-4")
 }
 
+// WithShowLast4 returns a copy that holds value. An error surfaces when it is used.
+func (t Action) WithShowLast4(value ShowLast4) Action {
+	codec.KeepError(&t.union, t.FromShowLast4(value))
+	return t
+}
+
 // AsTruncateToYear returns the union's TruncateToYear variant, or an error if it holds another.
 func (t Action) AsTruncateToYear() (value TruncateToYear, err error) {
 	return codec.As[TruncateToYear](t.union,
@@ -1900,6 +1930,12 @@ func (t Action) AsTruncateToYear() (value TruncateToYear, err error) {
 // FromTruncateToYear sets the union to value, with the discriminator "truncate-to-year".
 func (t *Action) FromTruncateToYear(value TruncateToYear) error {
 	return codec.From(&t.union, value, "action", "truncate-to-year")
+}
+
+// WithTruncateToYear returns a copy that holds value. An error surfaces when it is used.
+func (t Action) WithTruncateToYear(value TruncateToYear) Action {
+	codec.KeepError(&t.union, t.FromTruncateToYear(value))
+	return t
 }
 
 // AsTruncateToMonth returns the union's TruncateToMonth variant, or an error if it holds another.
@@ -1913,6 +1949,12 @@ func (t *Action) FromTruncateToMonth(value TruncateToMonth) error {
 	return codec.From(&t.union, value, "action", "truncate-to-month")
 }
 
+// WithTruncateToMonth returns a copy that holds value. An error surfaces when it is used.
+func (t Action) WithTruncateToMonth(value TruncateToMonth) Action {
+	codec.KeepError(&t.union, t.FromTruncateToMonth(value))
+	return t
+}
+
 // AsSha256Global returns the union's Sha256Global variant, or an error if it holds another.
 func (t Action) AsSha256Global() (value Sha256Global, err error) {
 	return codec.As[Sha256Global](t.union,
@@ -1924,6 +1966,12 @@ func (t *Action) FromSha256Global(value Sha256Global) error {
 	return codec.From(&t.union, value, "action", "sha-256-global")
 }
 
+// WithSha256Global returns a copy that holds value. An error surfaces when it is used.
+func (t Action) WithSha256Global(value Sha256Global) Action {
+	codec.KeepError(&t.union, t.FromSha256Global(value))
+	return t
+}
+
 // AsSha256QueryLocal returns the union's Sha256QueryLocal variant, or an error if it holds another.
 func (t Action) AsSha256QueryLocal() (value Sha256QueryLocal, err error) {
 	return codec.As[Sha256QueryLocal](t.union,
@@ -1933,6 +1981,12 @@ func (t Action) AsSha256QueryLocal() (value Sha256QueryLocal, err error) {
 // FromSha256QueryLocal sets the union to value, with the discriminator "sha-256-query-local".
 func (t *Action) FromSha256QueryLocal(value Sha256QueryLocal) error {
 	return codec.From(&t.union, value, "action", "sha-256-query-local")
+}
+
+// WithSha256QueryLocal returns a copy that holds value. An error surfaces when it is used.
+func (t Action) WithSha256QueryLocal(value Sha256QueryLocal) Action {
+	codec.KeepError(&t.union, t.FromSha256QueryLocal(value))
+	return t
 }
 
 // Discriminator returns the "action" property, which identifies the union's variant.
@@ -2078,7 +2132,7 @@ func (f ActionFuncs) VisitSha256QueryLocal(value Sha256QueryLocal) error {
 }
 
 // MarshalJSON implements json.Marshaler.
-func (t Action) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
+func (t Action) MarshalJSON() ([]byte, error) { return codec.MarshalUnion(t.union) }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *Action) UnmarshalJSON(text []byte) error {
@@ -2098,6 +2152,12 @@ func (t *ApplyFunction) FromApplyFunctionString(value ApplyFunctionString) error
 	return codec.From(&t.union, value, "")
 }
 
+// WithApplyFunctionString returns a copy that holds value. An error surfaces when it is used.
+func (t ApplyFunction) WithApplyFunctionString(value ApplyFunctionString) ApplyFunction {
+	codec.KeepError(&t.union, t.FromApplyFunctionString(value))
+	return t
+}
+
 // AsCatalogObjectIdentifier returns the union's CatalogObjectIdentifier variant, or an error if it
 // holds another.
 func (t ApplyFunction) AsCatalogObjectIdentifier() (value CatalogObjectIdentifier, err error) {
@@ -2110,6 +2170,12 @@ func (t *ApplyFunction) FromCatalogObjectIdentifier(value CatalogObjectIdentifie
 	return codec.From(&t.union, value, "")
 }
 
+// WithCatalogObjectIdentifier returns a copy that holds value. An error surfaces when it is used.
+func (t ApplyFunction) WithCatalogObjectIdentifier(value CatalogObjectIdentifier) ApplyFunction {
+	codec.KeepError(&t.union, t.FromCatalogObjectIdentifier(value))
+	return t
+}
+
 // AsApplyFunctionObject returns the union's ApplyFunctionObject variant, or an error if it holds
 // another.
 func (t ApplyFunction) AsApplyFunctionObject() (value ApplyFunctionObject, err error) {
@@ -2120,6 +2186,12 @@ func (t ApplyFunction) AsApplyFunctionObject() (value ApplyFunctionObject, err e
 // FromApplyFunctionObject sets the union to value.
 func (t *ApplyFunction) FromApplyFunctionObject(value ApplyFunctionObject) error {
 	return codec.From(&t.union, value, "")
+}
+
+// WithApplyFunctionObject returns a copy that holds value. An error surfaces when it is used.
+func (t ApplyFunction) WithApplyFunctionObject(value ApplyFunctionObject) ApplyFunction {
+	codec.KeepError(&t.union, t.FromApplyFunctionObject(value))
+	return t
 }
 
 // ApplyFunctionVisitor has a method for each variant of ApplyFunction. If a spec update adds a
@@ -2174,7 +2246,7 @@ func (f ApplyFunctionFuncs) VisitApplyFunctionObject(value ApplyFunctionObject) 
 }
 
 // MarshalJSON implements json.Marshaler.
-func (t ApplyFunction) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
+func (t ApplyFunction) MarshalJSON() ([]byte, error) { return codec.MarshalUnion(t.union) }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *ApplyFunction) UnmarshalJSON(text []byte) error {
@@ -2194,6 +2266,12 @@ func (t *DeleteFile) FromPositionDeleteFile(value PositionDeleteFile) error {
 	return codec.From(&t.union, value, "content", "position-deletes")
 }
 
+// WithPositionDeleteFile returns a copy that holds value. An error surfaces when it is used.
+func (t DeleteFile) WithPositionDeleteFile(value PositionDeleteFile) DeleteFile {
+	codec.KeepError(&t.union, t.FromPositionDeleteFile(value))
+	return t
+}
+
 // AsEqualityDeleteFile returns the union's EqualityDeleteFile variant, or an error if it holds
 // another.
 func (t DeleteFile) AsEqualityDeleteFile() (value EqualityDeleteFile, err error) {
@@ -2204,6 +2282,12 @@ func (t DeleteFile) AsEqualityDeleteFile() (value EqualityDeleteFile, err error)
 // FromEqualityDeleteFile sets the union to value, with the discriminator "equality-deletes".
 func (t *DeleteFile) FromEqualityDeleteFile(value EqualityDeleteFile) error {
 	return codec.From(&t.union, value, "content", "equality-deletes")
+}
+
+// WithEqualityDeleteFile returns a copy that holds value. An error surfaces when it is used.
+func (t DeleteFile) WithEqualityDeleteFile(value EqualityDeleteFile) DeleteFile {
+	codec.KeepError(&t.union, t.FromEqualityDeleteFile(value))
+	return t
 }
 
 // Discriminator returns the "content" property, which identifies the union's variant.
@@ -2272,7 +2356,7 @@ func (f DeleteFileFuncs) VisitEqualityDeleteFile(value EqualityDeleteFile) error
 }
 
 // MarshalJSON implements json.Marshaler.
-func (t DeleteFile) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
+func (t DeleteFile) MarshalJSON() ([]byte, error) { return codec.MarshalUnion(t.union) }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *DeleteFile) UnmarshalJSON(text []byte) error {
@@ -2292,6 +2376,12 @@ func (t *FetchPlanningResult) FromCompletedPlanningResult(value CompletedPlannin
 	return codec.From(&t.union, value, "status", "completed")
 }
 
+// WithCompletedPlanningResult returns a copy that holds value. An error surfaces when it is used.
+func (t FetchPlanningResult) WithCompletedPlanningResult(value CompletedPlanningResult) FetchPlanningResult {
+	codec.KeepError(&t.union, t.FromCompletedPlanningResult(value))
+	return t
+}
+
 // AsFailedPlanningResult returns the union's FailedPlanningResult variant, or an error if it holds
 // another.
 func (t FetchPlanningResult) AsFailedPlanningResult() (value FailedPlanningResult, err error) {
@@ -2302,6 +2392,12 @@ func (t FetchPlanningResult) AsFailedPlanningResult() (value FailedPlanningResul
 // FromFailedPlanningResult sets the union to value, with the discriminator "failed".
 func (t *FetchPlanningResult) FromFailedPlanningResult(value FailedPlanningResult) error {
 	return codec.From(&t.union, value, "status", "failed")
+}
+
+// WithFailedPlanningResult returns a copy that holds value. An error surfaces when it is used.
+func (t FetchPlanningResult) WithFailedPlanningResult(value FailedPlanningResult) FetchPlanningResult {
+	codec.KeepError(&t.union, t.FromFailedPlanningResult(value))
+	return t
 }
 
 // AsEmptyPlanningResult returns the union's EmptyPlanningResult variant, or an error if it holds
@@ -2315,6 +2411,12 @@ func (t FetchPlanningResult) AsEmptyPlanningResult() (value EmptyPlanningResult,
 // has its own.
 func (t *FetchPlanningResult) FromEmptyPlanningResult(value EmptyPlanningResult) error {
 	return codec.From(&t.union, value, "status", "submitted", "cancelled")
+}
+
+// WithEmptyPlanningResult returns a copy that holds value. An error surfaces when it is used.
+func (t FetchPlanningResult) WithEmptyPlanningResult(value EmptyPlanningResult) FetchPlanningResult {
+	codec.KeepError(&t.union, t.FromEmptyPlanningResult(value))
+	return t
 }
 
 // Discriminator returns the "status" property, which identifies the union's variant.
@@ -2399,7 +2501,7 @@ func (f FetchPlanningResultFuncs) VisitEmptyPlanningResult(value EmptyPlanningRe
 }
 
 // MarshalJSON implements json.Marshaler.
-func (t FetchPlanningResult) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
+func (t FetchPlanningResult) MarshalJSON() ([]byte, error) { return codec.MarshalUnion(t.union) }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *FetchPlanningResult) UnmarshalJSON(text []byte) error {
@@ -2427,6 +2529,12 @@ func (t *FunctionArgument) FromValueExpression(value ValueExpression) error {
 	return codec.From(&t.union, value, "")
 }
 
+// WithValueExpression returns a copy that holds value. An error surfaces when it is used.
+func (t FunctionArgument) WithValueExpression(value ValueExpression) FunctionArgument {
+	codec.KeepError(&t.union, t.FromValueExpression(value))
+	return t
+}
+
 // AsPredicate returns the union's Predicate variant, or an error if it holds another.
 func (t FunctionArgument) AsPredicate() (value Predicate, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of FunctionArgument", 1); err != nil {
@@ -2446,6 +2554,12 @@ func (t FunctionArgument) AsPredicate() (value Predicate, err error) {
 // FromPredicate sets the union to value.
 func (t *FunctionArgument) FromPredicate(value Predicate) error {
 	return codec.From(&t.union, value, "")
+}
+
+// WithPredicate returns a copy that holds value. An error surfaces when it is used.
+func (t FunctionArgument) WithPredicate(value Predicate) FunctionArgument {
+	codec.KeepError(&t.union, t.FromPredicate(value))
+	return t
 }
 
 // FunctionArgumentVisitor has a method for each variant of FunctionArgument. If a spec update adds
@@ -2497,7 +2611,7 @@ func (f FunctionArgumentFuncs) VisitPredicate(value Predicate) error {
 }
 
 // MarshalJSON implements json.Marshaler.
-func (t FunctionArgument) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
+func (t FunctionArgument) MarshalJSON() ([]byte, error) { return codec.MarshalUnion(t.union) }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *FunctionArgument) UnmarshalJSON(text []byte) error {
@@ -2517,6 +2631,12 @@ func (t *FunctionDataType) FromFunctionDataTypeString(value FunctionDataTypeStri
 	return codec.From(&t.union, value, "")
 }
 
+// WithFunctionDataTypeString returns a copy that holds value. An error surfaces when it is used.
+func (t FunctionDataType) WithFunctionDataTypeString(value FunctionDataTypeString) FunctionDataType {
+	codec.KeepError(&t.union, t.FromFunctionDataTypeString(value))
+	return t
+}
+
 // AsFunctionListType returns the union's FunctionListType variant, or an error if it holds another.
 func (t FunctionDataType) AsFunctionListType() (value FunctionListType, err error) {
 	return codec.As[FunctionListType](t.union,
@@ -2526,6 +2646,12 @@ func (t FunctionDataType) AsFunctionListType() (value FunctionListType, err erro
 // FromFunctionListType sets the union to value, with the discriminator "list".
 func (t *FunctionDataType) FromFunctionListType(value FunctionListType) error {
 	return codec.From(&t.union, value, "type", "list")
+}
+
+// WithFunctionListType returns a copy that holds value. An error surfaces when it is used.
+func (t FunctionDataType) WithFunctionListType(value FunctionListType) FunctionDataType {
+	codec.KeepError(&t.union, t.FromFunctionListType(value))
+	return t
 }
 
 // AsFunctionMapType returns the union's FunctionMapType variant, or an error if it holds another.
@@ -2539,6 +2665,12 @@ func (t *FunctionDataType) FromFunctionMapType(value FunctionMapType) error {
 	return codec.From(&t.union, value, "type", "map")
 }
 
+// WithFunctionMapType returns a copy that holds value. An error surfaces when it is used.
+func (t FunctionDataType) WithFunctionMapType(value FunctionMapType) FunctionDataType {
+	codec.KeepError(&t.union, t.FromFunctionMapType(value))
+	return t
+}
+
 // AsFunctionStructType returns the union's FunctionStructType variant, or an error if it holds
 // another.
 func (t FunctionDataType) AsFunctionStructType() (value FunctionStructType, err error) {
@@ -2549,6 +2681,12 @@ func (t FunctionDataType) AsFunctionStructType() (value FunctionStructType, err 
 // FromFunctionStructType sets the union to value, with the discriminator "struct".
 func (t *FunctionDataType) FromFunctionStructType(value FunctionStructType) error {
 	return codec.From(&t.union, value, "type", "struct")
+}
+
+// WithFunctionStructType returns a copy that holds value. An error surfaces when it is used.
+func (t FunctionDataType) WithFunctionStructType(value FunctionStructType) FunctionDataType {
+	codec.KeepError(&t.union, t.FromFunctionStructType(value))
+	return t
 }
 
 // FunctionDataTypeVisitor has a method for each variant of FunctionDataType. If a spec update adds
@@ -2614,7 +2752,7 @@ func (f FunctionDataTypeFuncs) VisitFunctionStructType(value FunctionStructType)
 }
 
 // MarshalJSON implements json.Marshaler.
-func (t FunctionDataType) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
+func (t FunctionDataType) MarshalJSON() ([]byte, error) { return codec.MarshalUnion(t.union) }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *FunctionDataType) UnmarshalJSON(text []byte) error {
@@ -2632,6 +2770,12 @@ func (t FunctionRepresentation) AsFunctionSQLRepresentation() (value FunctionSQL
 // FromFunctionSQLRepresentation sets the union to value, with the discriminator "sql".
 func (t *FunctionRepresentation) FromFunctionSQLRepresentation(value FunctionSQLRepresentation) error {
 	return codec.From(&t.union, value, "type", "sql")
+}
+
+// WithFunctionSQLRepresentation returns a copy that holds value. An error surfaces when it is used.
+func (t FunctionRepresentation) WithFunctionSQLRepresentation(value FunctionSQLRepresentation) FunctionRepresentation {
+	codec.KeepError(&t.union, t.FromFunctionSQLRepresentation(value))
+	return t
 }
 
 // FunctionRepresentationVisitor has a method for each variant of FunctionRepresentation. If a spec
@@ -2667,7 +2811,7 @@ func (f FunctionRepresentationFuncs) VisitFunctionSQLRepresentation(value Functi
 }
 
 // MarshalJSON implements json.Marshaler.
-func (t FunctionRepresentation) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
+func (t FunctionRepresentation) MarshalJSON() ([]byte, error) { return codec.MarshalUnion(t.union) }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *FunctionRepresentation) UnmarshalJSON(text []byte) error {
@@ -2690,6 +2834,12 @@ func (t *Literal) FromPrimitiveTypeValue(value PrimitiveTypeValue) error {
 	return codec.From(&t.union, value, "")
 }
 
+// WithPrimitiveTypeValue returns a copy that holds value. An error surfaces when it is used.
+func (t Literal) WithPrimitiveTypeValue(value PrimitiveTypeValue) Literal {
+	codec.KeepError(&t.union, t.FromPrimitiveTypeValue(value))
+	return t
+}
+
 // AsLiteralObject returns the union's LiteralObject variant, or an error if it holds another.
 func (t Literal) AsLiteralObject() (value LiteralObject, err error) {
 	return codec.As[LiteralObject](t.union,
@@ -2699,6 +2849,12 @@ func (t Literal) AsLiteralObject() (value LiteralObject, err error) {
 // FromLiteralObject sets the union to value, with the discriminator "literal".
 func (t *Literal) FromLiteralObject(value LiteralObject) error {
 	return codec.From(&t.union, value, "type", "literal")
+}
+
+// WithLiteralObject returns a copy that holds value. An error surfaces when it is used.
+func (t Literal) WithLiteralObject(value LiteralObject) Literal {
+	codec.KeepError(&t.union, t.FromLiteralObject(value))
+	return t
 }
 
 // LiteralVisitor has a method for each variant of Literal. If a spec update adds a variant, the
@@ -2743,7 +2899,7 @@ func (f LiteralFuncs) VisitLiteralObject(value LiteralObject) error {
 }
 
 // MarshalJSON implements json.Marshaler.
-func (t Literal) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
+func (t Literal) MarshalJSON() ([]byte, error) { return codec.MarshalUnion(t.union) }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *Literal) UnmarshalJSON(text []byte) error {
@@ -2762,6 +2918,12 @@ func (t *Literals) FromLiteralsList(value LiteralsList) error {
 	return codec.From(&t.union, value, "")
 }
 
+// WithLiteralsList returns a copy that holds value. An error surfaces when it is used.
+func (t Literals) WithLiteralsList(value LiteralsList) Literals {
+	codec.KeepError(&t.union, t.FromLiteralsList(value))
+	return t
+}
+
 // AsLiteralsObject returns the union's LiteralsObject variant, or an error if it holds another.
 func (t Literals) AsLiteralsObject() (value LiteralsObject, err error) {
 	return codec.As[LiteralsObject](t.union,
@@ -2771,6 +2933,12 @@ func (t Literals) AsLiteralsObject() (value LiteralsObject, err error) {
 // FromLiteralsObject sets the union to value, with the discriminator "literals".
 func (t *Literals) FromLiteralsObject(value LiteralsObject) error {
 	return codec.From(&t.union, value, "type", "literals")
+}
+
+// WithLiteralsObject returns a copy that holds value. An error surfaces when it is used.
+func (t Literals) WithLiteralsObject(value LiteralsObject) Literals {
+	codec.KeepError(&t.union, t.FromLiteralsObject(value))
+	return t
 }
 
 // LiteralsVisitor has a method for each variant of Literals. If a spec update adds a variant, the
@@ -2815,7 +2983,7 @@ func (f LiteralsFuncs) VisitLiteralsObject(value LiteralsObject) error {
 }
 
 // MarshalJSON implements json.Marshaler.
-func (t Literals) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
+func (t Literals) MarshalJSON() ([]byte, error) { return codec.MarshalUnion(t.union) }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *Literals) UnmarshalJSON(text []byte) error {
@@ -2837,6 +3005,12 @@ func (t *MetricResult) FromCounterResult(value CounterResult) error {
 	return codec.From(&t.union, value, "")
 }
 
+// WithCounterResult returns a copy that holds value. An error surfaces when it is used.
+func (t MetricResult) WithCounterResult(value CounterResult) MetricResult {
+	codec.KeepError(&t.union, t.FromCounterResult(value))
+	return t
+}
+
 // AsTimerResult returns the union's TimerResult variant, or an error if it holds another.
 func (t MetricResult) AsTimerResult() (value TimerResult, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of MetricResult", 1); err != nil {
@@ -2849,6 +3023,12 @@ func (t MetricResult) AsTimerResult() (value TimerResult, err error) {
 // FromTimerResult sets the union to value.
 func (t *MetricResult) FromTimerResult(value TimerResult) error {
 	return codec.From(&t.union, value, "")
+}
+
+// WithTimerResult returns a copy that holds value. An error surfaces when it is used.
+func (t MetricResult) WithTimerResult(value TimerResult) MetricResult {
+	codec.KeepError(&t.union, t.FromTimerResult(value))
+	return t
 }
 
 // MetricResultVisitor has a method for each variant of MetricResult. If a spec update adds a
@@ -2899,7 +3079,7 @@ func (f MetricResultFuncs) VisitTimerResult(value TimerResult) error {
 }
 
 // MarshalJSON implements json.Marshaler.
-func (t MetricResult) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
+func (t MetricResult) MarshalJSON() ([]byte, error) { return codec.MarshalUnion(t.union) }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *MetricResult) UnmarshalJSON(text []byte) error {
@@ -2920,6 +3100,13 @@ func (t *OAuthTokenRequest) FromOAuthClientCredentialsRequest(value OAuthClientC
 	return codec.From(&t.union, value, "grant_type", "client_credentials")
 }
 
+// WithOAuthClientCredentialsRequest returns a copy that holds value. An error surfaces when it is
+// used.
+func (t OAuthTokenRequest) WithOAuthClientCredentialsRequest(value OAuthClientCredentialsRequest) OAuthTokenRequest {
+	codec.KeepError(&t.union, t.FromOAuthClientCredentialsRequest(value))
+	return t
+}
+
 // AsOAuthTokenExchangeRequest returns the union's OAuthTokenExchangeRequest variant, or an error if
 // it holds another.
 func (t OAuthTokenRequest) AsOAuthTokenExchangeRequest() (value OAuthTokenExchangeRequest, err error) {
@@ -2931,6 +3118,12 @@ func (t OAuthTokenRequest) AsOAuthTokenExchangeRequest() (value OAuthTokenExchan
 // "urn:ietf:params:oauth:grant-type:token-exchange".
 func (t *OAuthTokenRequest) FromOAuthTokenExchangeRequest(value OAuthTokenExchangeRequest) error {
 	return codec.From(&t.union, value, "grant_type", "urn:ietf:params:oauth:grant-type:token-exchange")
+}
+
+// WithOAuthTokenExchangeRequest returns a copy that holds value. An error surfaces when it is used.
+func (t OAuthTokenRequest) WithOAuthTokenExchangeRequest(value OAuthTokenExchangeRequest) OAuthTokenRequest {
+	codec.KeepError(&t.union, t.FromOAuthTokenExchangeRequest(value))
+	return t
 }
 
 // OAuthTokenRequestVisitor has a method for each variant of OAuthTokenRequest. If a spec update
@@ -2976,7 +3169,7 @@ func (f OAuthTokenRequestFuncs) VisitOAuthTokenExchangeRequest(value OAuthTokenE
 }
 
 // MarshalJSON implements json.Marshaler.
-func (t OAuthTokenRequest) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
+func (t OAuthTokenRequest) MarshalJSON() ([]byte, error) { return codec.MarshalUnion(t.union) }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *OAuthTokenRequest) UnmarshalJSON(text []byte) error {
@@ -2996,6 +3189,13 @@ func (t *PlanTableScanResult) FromCompletedPlanningWithIDResult(value CompletedP
 	return codec.From(&t.union, value, "status", "completed")
 }
 
+// WithCompletedPlanningWithIDResult returns a copy that holds value. An error surfaces when it is
+// used.
+func (t PlanTableScanResult) WithCompletedPlanningWithIDResult(value CompletedPlanningWithIDResult) PlanTableScanResult {
+	codec.KeepError(&t.union, t.FromCompletedPlanningWithIDResult(value))
+	return t
+}
+
 // AsFailedPlanningResult returns the union's FailedPlanningResult variant, or an error if it holds
 // another.
 func (t PlanTableScanResult) AsFailedPlanningResult() (value FailedPlanningResult, err error) {
@@ -3006,6 +3206,12 @@ func (t PlanTableScanResult) AsFailedPlanningResult() (value FailedPlanningResul
 // FromFailedPlanningResult sets the union to value, with the discriminator "failed".
 func (t *PlanTableScanResult) FromFailedPlanningResult(value FailedPlanningResult) error {
 	return codec.From(&t.union, value, "status", "failed")
+}
+
+// WithFailedPlanningResult returns a copy that holds value. An error surfaces when it is used.
+func (t PlanTableScanResult) WithFailedPlanningResult(value FailedPlanningResult) PlanTableScanResult {
+	codec.KeepError(&t.union, t.FromFailedPlanningResult(value))
+	return t
 }
 
 // AsAsyncPlanningResult returns the union's AsyncPlanningResult variant, or an error if it holds
@@ -3020,6 +3226,12 @@ func (t *PlanTableScanResult) FromAsyncPlanningResult(value AsyncPlanningResult)
 	return codec.From(&t.union, value, "status", "submitted")
 }
 
+// WithAsyncPlanningResult returns a copy that holds value. An error surfaces when it is used.
+func (t PlanTableScanResult) WithAsyncPlanningResult(value AsyncPlanningResult) PlanTableScanResult {
+	codec.KeepError(&t.union, t.FromAsyncPlanningResult(value))
+	return t
+}
+
 // AsEmptyPlanningResult returns the union's EmptyPlanningResult variant, or an error if it holds
 // another.
 func (t PlanTableScanResult) AsEmptyPlanningResult() (value EmptyPlanningResult, err error) {
@@ -3030,6 +3242,12 @@ func (t PlanTableScanResult) AsEmptyPlanningResult() (value EmptyPlanningResult,
 // FromEmptyPlanningResult sets the union to value, with the discriminator "cancelled".
 func (t *PlanTableScanResult) FromEmptyPlanningResult(value EmptyPlanningResult) error {
 	return codec.From(&t.union, value, "status", "cancelled")
+}
+
+// WithEmptyPlanningResult returns a copy that holds value. An error surfaces when it is used.
+func (t PlanTableScanResult) WithEmptyPlanningResult(value EmptyPlanningResult) PlanTableScanResult {
+	codec.KeepError(&t.union, t.FromEmptyPlanningResult(value))
+	return t
 }
 
 // Discriminator returns the "status" property, which identifies the union's variant.
@@ -3121,7 +3339,7 @@ func (f PlanTableScanResultFuncs) VisitEmptyPlanningResult(value EmptyPlanningRe
 }
 
 // MarshalJSON implements json.Marshaler.
-func (t PlanTableScanResult) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
+func (t PlanTableScanResult) MarshalJSON() ([]byte, error) { return codec.MarshalUnion(t.union) }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *PlanTableScanResult) UnmarshalJSON(text []byte) error {
@@ -3140,6 +3358,12 @@ func (t *Predicate) FromPredicateBoolean(value PredicateBoolean) error {
 	return codec.From(&t.union, value, "")
 }
 
+// WithPredicateBoolean returns a copy that holds value. An error surfaces when it is used.
+func (t Predicate) WithPredicateBoolean(value PredicateBoolean) Predicate {
+	codec.KeepError(&t.union, t.FromPredicateBoolean(value))
+	return t
+}
+
 // AsTrueExpression returns the union's TrueExpression variant, or an error if it holds another.
 func (t Predicate) AsTrueExpression() (value TrueExpression, err error) {
 	return codec.As[TrueExpression](t.union,
@@ -3149,6 +3373,12 @@ func (t Predicate) AsTrueExpression() (value TrueExpression, err error) {
 // FromTrueExpression sets the union to value, with the discriminator "true".
 func (t *Predicate) FromTrueExpression(value TrueExpression) error {
 	return codec.From(&t.union, value, "type", "true")
+}
+
+// WithTrueExpression returns a copy that holds value. An error surfaces when it is used.
+func (t Predicate) WithTrueExpression(value TrueExpression) Predicate {
+	codec.KeepError(&t.union, t.FromTrueExpression(value))
+	return t
 }
 
 // AsFalseExpression returns the union's FalseExpression variant, or an error if it holds another.
@@ -3162,6 +3392,12 @@ func (t *Predicate) FromFalseExpression(value FalseExpression) error {
 	return codec.From(&t.union, value, "type", "false")
 }
 
+// WithFalseExpression returns a copy that holds value. An error surfaces when it is used.
+func (t Predicate) WithFalseExpression(value FalseExpression) Predicate {
+	codec.KeepError(&t.union, t.FromFalseExpression(value))
+	return t
+}
+
 // AsAndOrPredicate returns the union's AndOrPredicate variant, or an error if it holds another.
 func (t Predicate) AsAndOrPredicate() (value AndOrPredicate, err error) {
 	return codec.As[AndOrPredicate](t.union,
@@ -3171,6 +3407,12 @@ func (t Predicate) AsAndOrPredicate() (value AndOrPredicate, err error) {
 // FromAndOrPredicate sets the union to value.
 func (t *Predicate) FromAndOrPredicate(value AndOrPredicate) error {
 	return codec.From(&t.union, value, "")
+}
+
+// WithAndOrPredicate returns a copy that holds value. An error surfaces when it is used.
+func (t Predicate) WithAndOrPredicate(value AndOrPredicate) Predicate {
+	codec.KeepError(&t.union, t.FromAndOrPredicate(value))
+	return t
 }
 
 // AsNotPredicate returns the union's NotPredicate variant, or an error if it holds another.
@@ -3184,6 +3426,12 @@ func (t *Predicate) FromNotPredicate(value NotPredicate) error {
 	return codec.From(&t.union, value, "type", "not")
 }
 
+// WithNotPredicate returns a copy that holds value. An error surfaces when it is used.
+func (t Predicate) WithNotPredicate(value NotPredicate) Predicate {
+	codec.KeepError(&t.union, t.FromNotPredicate(value))
+	return t
+}
+
 // AsUnaryPredicate returns the union's UnaryPredicate variant, or an error if it holds another.
 func (t Predicate) AsUnaryPredicate() (value UnaryPredicate, err error) {
 	return codec.As[UnaryPredicate](t.union,
@@ -3193,6 +3441,12 @@ func (t Predicate) AsUnaryPredicate() (value UnaryPredicate, err error) {
 // FromUnaryPredicate sets the union to value.
 func (t *Predicate) FromUnaryPredicate(value UnaryPredicate) error {
 	return codec.From(&t.union, value, "")
+}
+
+// WithUnaryPredicate returns a copy that holds value. An error surfaces when it is used.
+func (t Predicate) WithUnaryPredicate(value UnaryPredicate) Predicate {
+	codec.KeepError(&t.union, t.FromUnaryPredicate(value))
+	return t
 }
 
 // AsComparisonPredicate returns the union's ComparisonPredicate variant, or an error if it holds
@@ -3207,6 +3461,12 @@ func (t *Predicate) FromComparisonPredicate(value ComparisonPredicate) error {
 	return codec.From(&t.union, value, "")
 }
 
+// WithComparisonPredicate returns a copy that holds value. An error surfaces when it is used.
+func (t Predicate) WithComparisonPredicate(value ComparisonPredicate) Predicate {
+	codec.KeepError(&t.union, t.FromComparisonPredicate(value))
+	return t
+}
+
 // AsSetPredicate returns the union's SetPredicate variant, or an error if it holds another.
 func (t Predicate) AsSetPredicate() (value SetPredicate, err error) {
 	return codec.As[SetPredicate](t.union,
@@ -3216,6 +3476,12 @@ func (t Predicate) AsSetPredicate() (value SetPredicate, err error) {
 // FromSetPredicate sets the union to value.
 func (t *Predicate) FromSetPredicate(value SetPredicate) error {
 	return codec.From(&t.union, value, "")
+}
+
+// WithSetPredicate returns a copy that holds value. An error surfaces when it is used.
+func (t Predicate) WithSetPredicate(value SetPredicate) Predicate {
+	codec.KeepError(&t.union, t.FromSetPredicate(value))
+	return t
 }
 
 // PredicateVisitor has a method for each variant of Predicate. If a spec update adds a variant, the
@@ -3320,7 +3586,7 @@ func (f PredicateFuncs) VisitSetPredicate(value SetPredicate) error {
 }
 
 // MarshalJSON implements json.Marshaler.
-func (t Predicate) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
+func (t Predicate) MarshalJSON() ([]byte, error) { return codec.MarshalUnion(t.union) }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *Predicate) UnmarshalJSON(text []byte) error {
@@ -3339,6 +3605,12 @@ func (t *PrimitiveTypeValue) FromBooleanTypeValue(value BooleanTypeValue) error 
 	return codec.From(&t.union, value, "")
 }
 
+// WithBooleanTypeValue returns a copy that holds value. An error surfaces when it is used.
+func (t PrimitiveTypeValue) WithBooleanTypeValue(value BooleanTypeValue) PrimitiveTypeValue {
+	codec.KeepError(&t.union, t.FromBooleanTypeValue(value))
+	return t
+}
+
 // AsIntegerTypeValue returns the union's IntegerTypeValue variant, or an error if it holds another.
 func (t PrimitiveTypeValue) AsIntegerTypeValue() (value IntegerTypeValue, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 0); err != nil {
@@ -3351,6 +3623,12 @@ func (t PrimitiveTypeValue) AsIntegerTypeValue() (value IntegerTypeValue, err er
 // FromIntegerTypeValue sets the union to value.
 func (t *PrimitiveTypeValue) FromIntegerTypeValue(value IntegerTypeValue) error {
 	return codec.From(&t.union, value, "")
+}
+
+// WithIntegerTypeValue returns a copy that holds value. An error surfaces when it is used.
+func (t PrimitiveTypeValue) WithIntegerTypeValue(value IntegerTypeValue) PrimitiveTypeValue {
+	codec.KeepError(&t.union, t.FromIntegerTypeValue(value))
+	return t
 }
 
 // AsLongTypeValue returns the union's LongTypeValue variant, or an error if it holds another.
@@ -3367,6 +3645,12 @@ func (t *PrimitiveTypeValue) FromLongTypeValue(value LongTypeValue) error {
 	return codec.From(&t.union, value, "")
 }
 
+// WithLongTypeValue returns a copy that holds value. An error surfaces when it is used.
+func (t PrimitiveTypeValue) WithLongTypeValue(value LongTypeValue) PrimitiveTypeValue {
+	codec.KeepError(&t.union, t.FromLongTypeValue(value))
+	return t
+}
+
 // AsFloatTypeValue returns the union's FloatTypeValue variant, or an error if it holds another.
 func (t PrimitiveTypeValue) AsFloatTypeValue() (value FloatTypeValue, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 2); err != nil {
@@ -3379,6 +3663,12 @@ func (t PrimitiveTypeValue) AsFloatTypeValue() (value FloatTypeValue, err error)
 // FromFloatTypeValue sets the union to value.
 func (t *PrimitiveTypeValue) FromFloatTypeValue(value FloatTypeValue) error {
 	return codec.From(&t.union, value, "")
+}
+
+// WithFloatTypeValue returns a copy that holds value. An error surfaces when it is used.
+func (t PrimitiveTypeValue) WithFloatTypeValue(value FloatTypeValue) PrimitiveTypeValue {
+	codec.KeepError(&t.union, t.FromFloatTypeValue(value))
+	return t
 }
 
 // AsDoubleTypeValue returns the union's DoubleTypeValue variant, or an error if it holds another.
@@ -3395,6 +3685,12 @@ func (t *PrimitiveTypeValue) FromDoubleTypeValue(value DoubleTypeValue) error {
 	return codec.From(&t.union, value, "")
 }
 
+// WithDoubleTypeValue returns a copy that holds value. An error surfaces when it is used.
+func (t PrimitiveTypeValue) WithDoubleTypeValue(value DoubleTypeValue) PrimitiveTypeValue {
+	codec.KeepError(&t.union, t.FromDoubleTypeValue(value))
+	return t
+}
+
 // AsDecimalTypeValue returns the union's DecimalTypeValue variant, or an error if it holds another.
 func (t PrimitiveTypeValue) AsDecimalTypeValue() (value DecimalTypeValue, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 4); err != nil {
@@ -3407,6 +3703,12 @@ func (t PrimitiveTypeValue) AsDecimalTypeValue() (value DecimalTypeValue, err er
 // FromDecimalTypeValue sets the union to value.
 func (t *PrimitiveTypeValue) FromDecimalTypeValue(value DecimalTypeValue) error {
 	return codec.From(&t.union, value, "")
+}
+
+// WithDecimalTypeValue returns a copy that holds value. An error surfaces when it is used.
+func (t PrimitiveTypeValue) WithDecimalTypeValue(value DecimalTypeValue) PrimitiveTypeValue {
+	codec.KeepError(&t.union, t.FromDecimalTypeValue(value))
+	return t
 }
 
 // AsStringTypeValue returns the union's StringTypeValue variant, or an error if it holds another.
@@ -3423,6 +3725,12 @@ func (t *PrimitiveTypeValue) FromStringTypeValue(value StringTypeValue) error {
 	return codec.From(&t.union, value, "")
 }
 
+// WithStringTypeValue returns a copy that holds value. An error surfaces when it is used.
+func (t PrimitiveTypeValue) WithStringTypeValue(value StringTypeValue) PrimitiveTypeValue {
+	codec.KeepError(&t.union, t.FromStringTypeValue(value))
+	return t
+}
+
 // AsUUIDTypeValue returns the union's UUIDTypeValue variant, or an error if it holds another.
 func (t PrimitiveTypeValue) AsUUIDTypeValue() (value UUIDTypeValue, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 6); err != nil {
@@ -3435,6 +3743,12 @@ func (t PrimitiveTypeValue) AsUUIDTypeValue() (value UUIDTypeValue, err error) {
 // FromUUIDTypeValue sets the union to value.
 func (t *PrimitiveTypeValue) FromUUIDTypeValue(value UUIDTypeValue) error {
 	return codec.From(&t.union, value, "")
+}
+
+// WithUUIDTypeValue returns a copy that holds value. An error surfaces when it is used.
+func (t PrimitiveTypeValue) WithUUIDTypeValue(value UUIDTypeValue) PrimitiveTypeValue {
+	codec.KeepError(&t.union, t.FromUUIDTypeValue(value))
+	return t
 }
 
 // AsDateTypeValue returns the union's DateTypeValue variant, or an error if it holds another.
@@ -3451,6 +3765,12 @@ func (t *PrimitiveTypeValue) FromDateTypeValue(value DateTypeValue) error {
 	return codec.From(&t.union, value, "")
 }
 
+// WithDateTypeValue returns a copy that holds value. An error surfaces when it is used.
+func (t PrimitiveTypeValue) WithDateTypeValue(value DateTypeValue) PrimitiveTypeValue {
+	codec.KeepError(&t.union, t.FromDateTypeValue(value))
+	return t
+}
+
 // AsTimeTypeValue returns the union's TimeTypeValue variant, or an error if it holds another.
 func (t PrimitiveTypeValue) AsTimeTypeValue() (value TimeTypeValue, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 8); err != nil {
@@ -3463,6 +3783,12 @@ func (t PrimitiveTypeValue) AsTimeTypeValue() (value TimeTypeValue, err error) {
 // FromTimeTypeValue sets the union to value.
 func (t *PrimitiveTypeValue) FromTimeTypeValue(value TimeTypeValue) error {
 	return codec.From(&t.union, value, "")
+}
+
+// WithTimeTypeValue returns a copy that holds value. An error surfaces when it is used.
+func (t PrimitiveTypeValue) WithTimeTypeValue(value TimeTypeValue) PrimitiveTypeValue {
+	codec.KeepError(&t.union, t.FromTimeTypeValue(value))
+	return t
 }
 
 // AsTimestampTypeValue returns the union's TimestampTypeValue variant, or an error if it holds
@@ -3480,6 +3806,12 @@ func (t *PrimitiveTypeValue) FromTimestampTypeValue(value TimestampTypeValue) er
 	return codec.From(&t.union, value, "")
 }
 
+// WithTimestampTypeValue returns a copy that holds value. An error surfaces when it is used.
+func (t PrimitiveTypeValue) WithTimestampTypeValue(value TimestampTypeValue) PrimitiveTypeValue {
+	codec.KeepError(&t.union, t.FromTimestampTypeValue(value))
+	return t
+}
+
 // AsTimestampTzTypeValue returns the union's TimestampTzTypeValue variant, or an error if it holds
 // another.
 func (t PrimitiveTypeValue) AsTimestampTzTypeValue() (value TimestampTzTypeValue, err error) {
@@ -3493,6 +3825,12 @@ func (t PrimitiveTypeValue) AsTimestampTzTypeValue() (value TimestampTzTypeValue
 // FromTimestampTzTypeValue sets the union to value.
 func (t *PrimitiveTypeValue) FromTimestampTzTypeValue(value TimestampTzTypeValue) error {
 	return codec.From(&t.union, value, "")
+}
+
+// WithTimestampTzTypeValue returns a copy that holds value. An error surfaces when it is used.
+func (t PrimitiveTypeValue) WithTimestampTzTypeValue(value TimestampTzTypeValue) PrimitiveTypeValue {
+	codec.KeepError(&t.union, t.FromTimestampTzTypeValue(value))
+	return t
 }
 
 // AsTimestampNanoTypeValue returns the union's TimestampNanoTypeValue variant, or an error if it
@@ -3510,6 +3848,12 @@ func (t *PrimitiveTypeValue) FromTimestampNanoTypeValue(value TimestampNanoTypeV
 	return codec.From(&t.union, value, "")
 }
 
+// WithTimestampNanoTypeValue returns a copy that holds value. An error surfaces when it is used.
+func (t PrimitiveTypeValue) WithTimestampNanoTypeValue(value TimestampNanoTypeValue) PrimitiveTypeValue {
+	codec.KeepError(&t.union, t.FromTimestampNanoTypeValue(value))
+	return t
+}
+
 // AsTimestampTzNanoTypeValue returns the union's TimestampTzNanoTypeValue variant, or an error if
 // it holds another.
 func (t PrimitiveTypeValue) AsTimestampTzNanoTypeValue() (value TimestampTzNanoTypeValue, err error) {
@@ -3523,6 +3867,12 @@ func (t PrimitiveTypeValue) AsTimestampTzNanoTypeValue() (value TimestampTzNanoT
 // FromTimestampTzNanoTypeValue sets the union to value.
 func (t *PrimitiveTypeValue) FromTimestampTzNanoTypeValue(value TimestampTzNanoTypeValue) error {
 	return codec.From(&t.union, value, "")
+}
+
+// WithTimestampTzNanoTypeValue returns a copy that holds value. An error surfaces when it is used.
+func (t PrimitiveTypeValue) WithTimestampTzNanoTypeValue(value TimestampTzNanoTypeValue) PrimitiveTypeValue {
+	codec.KeepError(&t.union, t.FromTimestampTzNanoTypeValue(value))
+	return t
 }
 
 // AsFixedTypeValue returns the union's FixedTypeValue variant, or an error if it holds another.
@@ -3539,6 +3889,12 @@ func (t *PrimitiveTypeValue) FromFixedTypeValue(value FixedTypeValue) error {
 	return codec.From(&t.union, value, "")
 }
 
+// WithFixedTypeValue returns a copy that holds value. An error surfaces when it is used.
+func (t PrimitiveTypeValue) WithFixedTypeValue(value FixedTypeValue) PrimitiveTypeValue {
+	codec.KeepError(&t.union, t.FromFixedTypeValue(value))
+	return t
+}
+
 // AsBinaryTypeValue returns the union's BinaryTypeValue variant, or an error if it holds another.
 func (t PrimitiveTypeValue) AsBinaryTypeValue() (value BinaryTypeValue, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 14); err != nil {
@@ -3551,6 +3907,12 @@ func (t PrimitiveTypeValue) AsBinaryTypeValue() (value BinaryTypeValue, err erro
 // FromBinaryTypeValue sets the union to value.
 func (t *PrimitiveTypeValue) FromBinaryTypeValue(value BinaryTypeValue) error {
 	return codec.From(&t.union, value, "")
+}
+
+// WithBinaryTypeValue returns a copy that holds value. An error surfaces when it is used.
+func (t PrimitiveTypeValue) WithBinaryTypeValue(value BinaryTypeValue) PrimitiveTypeValue {
+	codec.KeepError(&t.union, t.FromBinaryTypeValue(value))
+	return t
 }
 
 // PrimitiveTypeValueVisitor has a method for each variant of PrimitiveTypeValue. If a spec update
@@ -3778,7 +4140,7 @@ func (f PrimitiveTypeValueFuncs) VisitBinaryTypeValue(value BinaryTypeValue) err
 }
 
 // MarshalJSON implements json.Marshaler.
-func (t PrimitiveTypeValue) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
+func (t PrimitiveTypeValue) MarshalJSON() ([]byte, error) { return codec.MarshalUnion(t.union) }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *PrimitiveTypeValue) UnmarshalJSON(text []byte) error {
@@ -3800,6 +4162,12 @@ func (t *Reference) FromIDReference(value IDReference) error {
 	return codec.From(&t.union, value, "type", "reference")
 }
 
+// WithIDReference returns a copy that holds value. An error surfaces when it is used.
+func (t Reference) WithIDReference(value IDReference) Reference {
+	codec.KeepError(&t.union, t.FromIDReference(value))
+	return t
+}
+
 // AsNamedReference returns the union's NamedReference variant, or an error if it holds another.
 func (t Reference) AsNamedReference() (value NamedReference, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of Reference", 1); err != nil {
@@ -3812,6 +4180,12 @@ func (t Reference) AsNamedReference() (value NamedReference, err error) {
 // FromNamedReference sets the union to value, with the discriminator "reference".
 func (t *Reference) FromNamedReference(value NamedReference) error {
 	return codec.From(&t.union, value, "type", "reference")
+}
+
+// WithNamedReference returns a copy that holds value. An error surfaces when it is used.
+func (t Reference) WithNamedReference(value NamedReference) Reference {
+	codec.KeepError(&t.union, t.FromNamedReference(value))
+	return t
 }
 
 // ReferenceVisitor has a method for each variant of Reference. If a spec update adds a variant, the
@@ -3862,7 +4236,7 @@ func (f ReferenceFuncs) VisitNamedReference(value NamedReference) error {
 }
 
 // MarshalJSON implements json.Marshaler.
-func (t Reference) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
+func (t Reference) MarshalJSON() ([]byte, error) { return codec.MarshalUnion(t.union) }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *Reference) UnmarshalJSON(text []byte) error {
@@ -3891,6 +4265,12 @@ func (t *ReportMetricsRequest) FromScanReport(value ScanReport) error {
 	return codec.FromWithFields(t, &t.union, value, "")
 }
 
+// WithScanReport returns a copy that holds value. An error surfaces when it is used.
+func (t ReportMetricsRequest) WithScanReport(value ScanReport) ReportMetricsRequest {
+	codec.KeepError(&t.union, t.FromScanReport(value))
+	return t
+}
+
 // AsCommitReport returns the union's CommitReport variant, or an error if it holds another.
 func (t ReportMetricsRequest) AsCommitReport() (value CommitReport, err error) {
 	if t.union, err = codec.WithChangedFields(t.union, &t); err != nil {
@@ -3910,6 +4290,12 @@ func (t ReportMetricsRequest) asCommitReport() (value CommitReport, err error) {
 // FromCommitReport sets the union to value.
 func (t *ReportMetricsRequest) FromCommitReport(value CommitReport) error {
 	return codec.FromWithFields(t, &t.union, value, "")
+}
+
+// WithCommitReport returns a copy that holds value. An error surfaces when it is used.
+func (t ReportMetricsRequest) WithCommitReport(value CommitReport) ReportMetricsRequest {
+	codec.KeepError(&t.union, t.FromCommitReport(value))
+	return t
 }
 
 // ReportMetricsRequestVisitor has a method for each variant of ReportMetricsRequest. If a spec
@@ -3986,6 +4372,12 @@ func (t *Term) FromTermReference(value TermReference) error {
 	return codec.From(&t.union, value, "")
 }
 
+// WithTermReference returns a copy that holds value. An error surfaces when it is used.
+func (t Term) WithTermReference(value TermReference) Term {
+	codec.KeepError(&t.union, t.FromTermReference(value))
+	return t
+}
+
 // AsTransformTerm returns the union's TransformTerm variant, or an error if it holds another.
 func (t Term) AsTransformTerm() (value TransformTerm, err error) {
 	return codec.As[TransformTerm](t.union,
@@ -3995,6 +4387,12 @@ func (t Term) AsTransformTerm() (value TransformTerm, err error) {
 // FromTransformTerm sets the union to value, with the discriminator "transform".
 func (t *Term) FromTransformTerm(value TransformTerm) error {
 	return codec.From(&t.union, value, "type", "transform")
+}
+
+// WithTransformTerm returns a copy that holds value. An error surfaces when it is used.
+func (t Term) WithTransformTerm(value TransformTerm) Term {
+	codec.KeepError(&t.union, t.FromTransformTerm(value))
+	return t
 }
 
 // TermVisitor has a method for each variant of Term. If a spec update adds a variant, the compiler
@@ -4039,7 +4437,7 @@ func (f TermFuncs) VisitTransformTerm(value TransformTerm) error {
 }
 
 // MarshalJSON implements json.Marshaler.
-func (t Term) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
+func (t Term) MarshalJSON() ([]byte, error) { return codec.MarshalUnion(t.union) }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *Term) UnmarshalJSON(text []byte) error {
@@ -4062,6 +4460,12 @@ func (t *ValueExpression) FromLiteral(value Literal) error {
 	return codec.From(&t.union, value, "")
 }
 
+// WithLiteral returns a copy that holds value. An error surfaces when it is used.
+func (t ValueExpression) WithLiteral(value Literal) ValueExpression {
+	codec.KeepError(&t.union, t.FromLiteral(value))
+	return t
+}
+
 // AsReference returns the union's Reference variant, or an error if it holds another.
 func (t ValueExpression) AsReference() (value Reference, err error) {
 	return codec.As[Reference](t.union,
@@ -4073,6 +4477,12 @@ func (t *ValueExpression) FromReference(value Reference) error {
 	return codec.From(&t.union, value, "type", "reference")
 }
 
+// WithReference returns a copy that holds value. An error surfaces when it is used.
+func (t ValueExpression) WithReference(value Reference) ValueExpression {
+	codec.KeepError(&t.union, t.FromReference(value))
+	return t
+}
+
 // AsApply returns the union's Apply variant, or an error if it holds another.
 func (t ValueExpression) AsApply() (value Apply, err error) {
 	return codec.As[Apply](t.union,
@@ -4082,6 +4492,12 @@ func (t ValueExpression) AsApply() (value Apply, err error) {
 // FromApply sets the union to value, with the discriminator "apply".
 func (t *ValueExpression) FromApply(value Apply) error {
 	return codec.From(&t.union, value, "type", "apply")
+}
+
+// WithApply returns a copy that holds value. An error surfaces when it is used.
+func (t ValueExpression) WithApply(value Apply) ValueExpression {
+	codec.KeepError(&t.union, t.FromApply(value))
+	return t
 }
 
 // ValueExpressionVisitor has a method for each variant of ValueExpression. If a spec update adds a
@@ -4137,7 +4553,7 @@ func (f ValueExpressionFuncs) VisitApply(value Apply) error {
 }
 
 // MarshalJSON implements json.Marshaler.
-func (t ValueExpression) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
+func (t ValueExpression) MarshalJSON() ([]byte, error) { return codec.MarshalUnion(t.union) }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *ValueExpression) UnmarshalJSON(text []byte) error {

@@ -148,7 +148,8 @@ func WriteError(w http.ResponseWriter, r *http.Request, err error) {
 // second run is safe.
 //
 // The guard also stores a 3xx that is the operation's success response. It does not store a
-// generated handler's 415 for a wrong Content-Type, so the corrected request can reuse the key.
+// generated handler's 415 for a wrong Content-Type, so the corrected request can reuse the key, or
+// its 413 for a value that is too costly to validate.
 func IsFinal(status int) bool {
 	switch status {
 	case http.StatusUnauthorized, http.StatusForbidden, http.StatusRequestTimeout, httpmsg.StatusAuthenticationTimeout,

@@ -83,7 +83,7 @@
 //   - Handlers: [Handler], [ReadBody], [ResponseStatus], [WriteResponse] and [DeferBodyParts].
 //   - Errors: [RecordError], [NotImplemented] and [RouteNotFound].
 //   - Advertising the key lifetime in GET /v1/config: [FormatDuration].
-//   - Detecting stale code: [SupportsGeneratedCodeV2].
+//   - Detecting stale code: [SupportsGeneratedCodeV3].
 //
 // # How a keyed request is handled
 //

@@ -78,21 +78,21 @@ func parameterField(p codegen.ParameterDefinition, style plan.Parameter) field {
 		source += ".Encoded()"
 	}
 
-	var function string
+	var method string
 	element, isList := strings.CutPrefix(f.Type, "[]")
 	switch {
 	case style.Type == plan.AsValues && p.Required:
 		f.Type = "url.Values"
-		function = "RequiredValues"
+		method = "RequiredValues"
 	case style.Type == plan.AsValues:
 		f.Type = "url.Values"
-		function = "Values"
+		method = "Values"
 	case p.Required:
-		function = "Required[" + f.Type + "]"
+		method = "Required[" + f.Type + "]"
 	case isList:
-		function = "OptionalList[" + element + "]"
+		method = "OptionalList[" + element + "]"
 	default:
-		function = "Optional[" + f.Type + "]"
+		method = "Optional[" + f.Type + "]"
 		f.Type = "*" + f.Type
 	}
 	if style.Default != "" && !p.Required {
@@ -104,7 +104,7 @@ func parameterField(p codegen.ParameterDefinition, style plan.Parameter) field {
 		}
 	}
 	f.Tag = fmt.Sprintf("%s:%q", p.In, p.ParamName)
-	f.Read = fmt.Sprintf("codec.%s(%s)", function, source)
+	f.Read = source + "." + method + "()"
 	return f
 }
 
@@ -122,6 +122,9 @@ func parameterSource(p codegen.ParameterDefinition, style plan.Parameter) string
 	}
 	if style.Separator != "" {
 		source += fmt.Sprintf(".Split(%q)", style.Separator)
+	}
+	if style.SplitDecoded {
+		source += ".SplitDecoded(" + quoteList(style.Whole) + ")"
 	}
 	if style.Exploded {
 		source += ".Exploded(" + quoteList(style.Others) + ")"
@@ -189,13 +192,13 @@ func bodyFields(groups []*bodyGroup, required bool) []field {
 			arguments = append(arguments, g.mediaTypes...)
 			f.Comment = "the body for " + quoteList(g.mediaTypes)
 		}
-		call := "codec.OptionalBody[%s](request, %s)"
+		call := "request.OptionalBody[%s](%s)"
 		if len(groups) > 1 {
 			f.Name = g.name
-			call = "codec.BodyAs[%s](content, %s)"
+			call = "content.As[%s](%s)"
 		} else if required {
 			f.Type = g.goType
-			call = "codec.Body[%s](request, %s)"
+			call = "request.Body[%s](%s)"
 		}
 		f.Read = fmt.Sprintf(call, g.goType, quoteList(arguments))
 		fields = append(fields, f)
@@ -211,7 +214,7 @@ func bodyFields(groups []*bodyGroup, required bool) []field {
 			Name: "ContentType",
 			Type: "*string",
 			Tag:  `header:"Content-Type"`,
-			Read: `codec.Optional[string](request.Header("Content-Type"))`,
+			Read: `request.Header("Content-Type").Optional[string]()`,
 		})
 	}
 	return fields

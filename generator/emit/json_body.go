@@ -111,5 +111,5 @@ func (o *operation) setJSONBody(f field) {
 
 // readBodyAs returns the Go expression that decodes a body if it has one of mediaTypes.
 func readBodyAs(goType, content, shape string, mediaTypes ...string) string {
-	return fmt.Sprintf("codec.BodyAs[%s](%s, %q, %s)", goType, content, shape, quoteList(mediaTypes))
+	return fmt.Sprintf("%s.As[%s](%q, %s)", content, goType, shape, quoteList(mediaTypes))
 }

@@ -74,6 +74,8 @@ type variant struct {
 	codegen.UnionElement
 	// Func is its field in the struct of functions, and Label its name in messages.
 	Func, Label string
+	// With names the method that returns a union with this variant.
+	With string
 	// Decode names the method that Visit tries. In a union with fields it is an unexported AsX that
 	// skips looking for changes, because Visit does that once for all variants.
 	Decode string
@@ -246,10 +248,14 @@ func (u *union) setNames(taken map[string]bool) {
 	inFuncs := func(name string) bool {
 		return slices.ContainsFunc(u.Variants, func(v variant) bool { return v.Func == name || "Visit"+v.Method() == name })
 	}
+	isMember := func(name string) bool {
+		return hasField(name) || slices.ContainsFunc(u.Variants, func(v variant) bool { return v.With == name })
+	}
 	u.Visitor = u.TypeName + lengthen("Visitor", "Interface", hasType)
 	u.Funcs = u.TypeName + lengthen("Funcs", "Struct", hasType)
 	for i, v := range u.Variants {
 		u.Variants[i].Func = lengthen(v.Method(), "Func", inFuncs)
+		u.Variants[i].With = lengthen("With"+v.Method(), "Variant", isMember)
 	}
 	u.Visit = lengthen("Visit", "Variant", hasField)
 	u.Other = lengthen("Other", "Variant", inFuncs)

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -9,7 +10,8 @@ import (
 )
 
 // isExclusive reports whether a schema's oneOf only chooses between properties, as in "card or
-// account". Other variants often overlap by accident, so a value may match several.
+// account". Apart from those of eitherOr, other variants often overlap by accident, so a value may
+// match several.
 func (f *flattener) isExclusive(schema *document.Node) bool {
 	variants := schema.Get("oneOf").Elements()
 	if len(variants) < 2 || schema.Has("discriminator") || slices.ContainsFunc(variants, func(n *document.Node) bool { return f.checksValues(n, maxDepth) }) {
@@ -26,6 +28,46 @@ func (f *flattener) isExclusive(schema *document.Node) bool {
 		}
 	}
 	return true
+}
+
+// eitherOr returns the value of s.EitherOr: for a oneOf whose object variants each require a property
+// that no other declares, that property and the variant's shape.
+func (b *shapeBuilder) eitherOr(s Shape, schema flatSchema) (own []Member) {
+	u := schema.unions[0]
+	isColumn := componentName(u.owner.at) == "Reference" && b.doc.IsIceberg() // it may have an ID and a name
+	if !b.opts.Validate || b.isExact || u.keyword != "oneOf" || u.owner.Has("discriminator") || isColumn || b.isExclusive(u.owner.Node) {
+		return nil
+	}
+	variants := make([]flatSchema, len(u.variants))
+	declarations := map[string]int{}
+	for i, at := range u.variants {
+		variants[i] = b.flatten(at)
+		if variants[i].unchecked || len(variants[i].unions) > 0 || variants[i].has("discriminator") {
+			return nil
+		}
+		names := slices.Concat(variants[i].propertyNames(), b.required(variants[i]))
+		for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
+			declarations[name]++
+		}
+	}
+	sharesTag := slices.ContainsFunc(slices.Collect(maps.Values(s.Tagged)), func(shapes []string) bool { return len(shapes) > 1 })
+	for i, variant := range variants {
+		required := b.required(variant)
+		j := slices.IndexFunc(required, func(name string) bool { return declarations[name] == 1 })
+		hasOwnTag := s.Tag != "" && !sharesTag && slices.Contains(required, s.Tag)
+		switch {
+		case !allows(b.types(variant), "object"), hasOwnTag, variant.isClosed(), variant.has("unevaluatedProperties"):
+			// It can't match together with another variant.
+		case j < 0:
+			return nil
+		default:
+			own = append(own, Member{required[j], b.addShape(b.choose(schema, u.variants[i]))})
+		}
+	}
+	if len(own) < 2 {
+		return nil
+	}
+	return own
 }
 
 var combiningKeywords = []string{"not", "allOf", "anyOf", "oneOf"}

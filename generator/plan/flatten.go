@@ -213,6 +213,11 @@ func (s flatSchema) has(keywords ...string) bool {
 	return slices.ContainsFunc(s.parts, func(part schemaAt) bool { return slices.ContainsFunc(keywords, part.Has) })
 }
 
+// isFalse reports whether any part is the schema false, which allows no value.
+func (s flatSchema) isFalse() bool {
+	return slices.ContainsFunc(s.parts, func(part schemaAt) bool { return isFalse(part.Node) })
+}
+
 // isTrue reports whether any part sets keyword to true.
 func (s flatSchema) isTrue(keyword string) bool {
 	return slices.ContainsFunc(s.withOuter().parts, func(part schemaAt) bool { return part.Get(keyword).True() })

@@ -8,6 +8,7 @@ import (
 	"unicode"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/extension"
 	"github.com/onceberg/onceberg/generator/internal/spelling"
 )
 
@@ -29,6 +30,10 @@ type Parameter struct {
 	Shape string
 	// Separator delimits the elements within a single query parameter.
 	Separator string
+	// SplitDecoded is true if an encoded comma separates elements too, except inside the enum values in
+	// Whole.
+	SplitDecoded bool
+	Whole        []string
 	// Exploded is true if each element or property is a separate cookie, or each property is a
 	// separate query parameter. Others then lists the query names that belong to other parameters.
 	Exploded bool
@@ -73,6 +78,9 @@ func (b *builder) setParameters(op *Operation, itemAt document.Pointer, method s
 			b.shapes.warnAboutValues(p.Shape, b.shapes.flatten(node.at.To("schema")))
 		}
 		p.Default = b.shapes.values(b.shapes.flatten(node.at.To("schema"))).Default
+		if p.SplitDecoded {
+			p.Whole = b.shapes.child(b.shapes.flatten(node.at.To("schema")), "items").valuesWithCommas()
+		}
 		if p.Type == AsValues && p.Exploded {
 			own := append(b.shapes.flatten(node.at.To("schema")).propertyNames(), node.Get("name").Str())
 			p.Others = slices.DeleteFunc(slices.Clone(inQuery), func(name string) bool { return slices.Contains(own, name) })
@@ -83,6 +91,14 @@ func (b *builder) setParameters(op *Operation, itemAt document.Pointer, method s
 		op.Parameters[key] = p
 	}
 	return nil
+}
+
+// valuesWithCommas returns the strings in the enums of s that contain a comma.
+func (s flatSchema) valuesWithCommas() (values []string) {
+	for _, part := range s.parts {
+		values = append(values, s.declaredValues(part.Node).Strings()...)
+	}
+	return slices.DeleteFunc(values, func(value string) bool { return !strings.Contains(value, ",") })
 }
 
 var separators = map[string]string{"spaceDelimited": " ", "pipeDelimited": "|"}
@@ -126,6 +142,7 @@ func (b *builder) newParameter(node *document.Node) Parameter {
 		p.Separator = separator
 	case isStructured:
 		p.Exploded = in == "cookie" && explode
+		p.SplitDecoded = node.Get(extension.SplitDecoded).True()
 		if in == "query" && !explode {
 			p.Separator = separator
 		}

@@ -141,6 +141,10 @@ func Build(original, repaired *document.Document, opts Options) (*Plan, error) {
 	p.Values = b.shapes.propertyValues()
 	p.Excluded = b.shapes.excludedProperties()
 	p.ExactShapes = b.exact.reachable(b.exact.roots...)
+	if at := cmp.Or(b.shapes.tangled, b.exact.tangled); at != "" {
+		return nil, b.locator.Errorf(at, "dependentSchemas, then or else nest in too many combinations (the limit is %d steps); "+
+			"nest them less, or list the schema under %s", maxNesting, opts.Source.Where("raw"))
+	}
 	return p, nil
 }
 

@@ -1,6 +1,7 @@
 package plan_test
 
 import (
+	"fmt"
 	"net/http"
 	"strconv"
 	"strings"
@@ -217,6 +218,29 @@ func TestHeaders(t *testing.T) {
 	}
 	if !op.KeyRequired || mustBuild(t, source, plan.Options{Except: []string{"a"}}).Operations[0].KeyRequired {
 		t.Errorf("KeyRequired = %t, want true by default and false if the operation is listed under except", op.KeyRequired)
+	}
+}
+
+func TestMutualDependentSchemasAreLimited(t *testing.T) {
+	t.Parallel()
+	spec := func(count int) string {
+		var dependents, schemas string
+		for i := range count {
+			dependents += fmt.Sprintf("k%d: {$ref: '#/components/schemas/S%[1]d'},", i)
+		}
+		for i := range count {
+			schemas += fmt.Sprintf("S%d: {dependentSchemas: {%s}},", i, dependents)
+		}
+		return post("responses: {'204': {description: d}}, requestBody: {content: {application/json: {schema: {$ref: '#/components/schemas/S0'}}}}") +
+			"components: {schemas: {" + schemas + "}}"
+	}
+	mustBuild(t, spec(5), plan.Options{Validate: true})
+	mustBuild(t, spec(16), plan.Options{Validate: true, Raw: []string{"S0"}})
+	for _, count := range []int{16, 60} {
+		_, err := build(t, spec(count), plan.Options{Validate: true})
+		if err == nil || !strings.Contains(err.Error(), "limit is 200000 steps") || !strings.Contains(err.Error(), "schemas/S0") {
+			t.Errorf("%d schemas: Build error = %v, want a refusal that names the limit and the outermost schema", count, err)
+		}
 	}
 }
 

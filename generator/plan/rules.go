@@ -64,11 +64,29 @@ type rulesBuilder struct {
 	schema flatSchema
 }
 
+// maxNesting limits the branches inside the branches of one schema, each counted once for every
+// schema that encloses it. A branch needs a shape for each set of enclosing ones, so their number can
+// double with every schema.
+const maxNesting = 200_000
+
+// nesting counts toward maxNesting for the schema at a pointer.
+type nesting struct {
+	at    document.Pointer
+	count int
+}
+
 // rules returns the rules of a schema without unions, or nil.
 func (b *shapeBuilder) rules(s flatSchema) *Rules {
 	if !b.mayHaveRules(s) {
 		return nil
 	}
+	if s.outer == nil || b.outermost == nil {
+		defer func(enclosing *nesting) { b.outermost = enclosing }(b.outermost)
+		b.outermost = &nesting{at: cmp.Or(s.at, s.parts[0].at)}
+	}
+	// Leave out the variants of an either-or, so that they can share their branches.
+	outer := s.withOuter()
+	outer.parts = slices.DeleteFunc(slices.Clone(outer.parts), func(part schemaAt) bool { return !b.checksValues(part.Node, maxDepth) })
 	r := &rulesBuilder{shapeBuilder: b, schema: s}
 	if names := b.child(s, "propertyNames"); s.has("propertyNames") && allows(b.types(names), "string") {
 		if name := b.addShape(names); name != "=string" {
@@ -78,7 +96,7 @@ func (b *shapeBuilder) rules(s flatSchema) *Rules {
 	for _, part := range s.parts {
 		r.addPatterns(part)
 		r.addAssertions(part)
-		r.addBranches(part)
+		r.addBranches(part, outer)
 	}
 	r.addUnevaluated()
 	if r.Conditions == nil && cmp.Or(r.Shapes()...) == "" {
@@ -141,16 +159,8 @@ func (r *rulesBuilder) addAssertions(part schemaAt) {
 }
 
 // addBranches adds the subschemas that apply only to some values.
-func (r *rulesBuilder) addBranches(part schemaAt) {
-	// Leave out the variants of an either-or, so that they can share their branches.
-	outer := r.schema.withOuter()
-	outer.parts = slices.DeleteFunc(slices.Clone(outer.parts), func(part schemaAt) bool { return !r.checksValues(part.Node, maxDepth) })
-	shapeAt := func(path ...string) string {
-		if part.At(path...) == nil {
-			return ""
-		}
-		return r.addShape(r.flattenWithin(outer, part.at.To(path...)))
-	}
+func (r *rulesBuilder) addBranches(part schemaAt, outer *flatSchema) {
+	shapeAt := func(path ...string) string { return r.addBranch(outer, part.at.To(path...)) }
 	if part.Has("if") {
 		t := r.newTranslator()
 		at := part.at.To("if")
@@ -168,6 +178,22 @@ func (r *rulesBuilder) addBranches(part schemaAt) {
 			r.add(r.newTranslator(), isPresent, part.at.To(keyword), Condition{Then: then})
 		}
 	}
+}
+
+// addBranch adds the shape of a branch and returns its name, or "" if it checks nothing new.
+func (r *rulesBuilder) addBranch(outer *flatSchema, at document.Pointer) string {
+	if r.schema.outer != nil {
+		r.outermost.count += len(r.schema.outer.parts)
+	}
+	if r.outermost.count > maxNesting || r.tangled != "" {
+		r.tangled = cmp.Or(r.tangled, r.outermost.at)
+		return ""
+	}
+	branch := r.flattenWithin(outer, at)
+	if r.key(flatSchema{parts: branch.parts, unions: branch.unions}) == "" && !branch.isFalse() {
+		return "" // it is missing or empty, or refers to an enclosing schema
+	}
+	return r.addShape(branch)
 }
 
 // addUnevaluated adds the rules for the properties and elements that no other keyword covers. All
@@ -225,7 +251,7 @@ var errorPrefix = regexp.MustCompile(`(?s)^.*(- at '[^']*'|residual): `)
 
 // add adds a condition with a schema that t has translated, or warns at its source if it is invalid.
 func (r *rulesBuilder) add(t *translator, schema *document.Node, source document.Pointer, c Condition) {
-	if c == (Condition{}) {
+	if c == (Condition{}) || r.tangled != "" {
 		return
 	}
 	if r.schema.null && c.Problem != "" {

@@ -42,8 +42,10 @@ type Shape struct {
 	AnyOf  []string
 	Tag    string
 	Tagged map[string][]string
-	// Closed is true if undeclared properties are rejected. Closed, Limits and Rules are only set
-	// with Options.Validate.
+	// EitherOr is as in codec.Shape.
+	EitherOr []Member `json:",omitempty"`
+	// Closed is true if undeclared properties are rejected. EitherOr, Closed, Limits and Rules are
+	// only set with Options.Validate.
 	Closed bool
 	Limits []Limit
 	Rules  *Rules `json:",omitempty"`
@@ -74,6 +76,10 @@ type shapeBuilder struct {
 	warned map[document.Pointer]bool
 
 	isExact bool // builds Plan.ExactShapes
+
+	outermost *nesting // of the schemas whose rules are being built
+	// tangled is the first schema that exceeded maxNesting. No shapes are added after that.
+	tangled document.Pointer
 }
 
 func (b *builder) newShapeBuilder() *shapeBuilder {
@@ -163,8 +169,10 @@ func (f *flattener) key(s flatSchema) string {
 	for _, u := range s.unions {
 		key = append(key, string(u.owner.at.To(u.keyword)))
 	}
-	if s.outer != nil && f.key(*s.outer) != "" {
-		key = append(key, f.key(*s.outer))
+	if s.outer != nil {
+		if outer := f.key(*s.outer); outer != "" {
+			key = append(key, outer)
+		}
 	}
 	if s.unchecked || key == nil {
 		return ""
@@ -176,12 +184,12 @@ func (f *flattener) key(s flatSchema) string {
 // addShape adds the shapes of a schema and its subschemas, and returns the name of the former. It
 // returns "" if the schema allows any value.
 func (b *shapeBuilder) addShape(schema flatSchema) string {
-	if b.opts.Validate && !schema.unchecked && slices.ContainsFunc(schema.parts, func(part schemaAt) bool { return isFalse(part.Node) }) {
+	if b.opts.Validate && !schema.unchecked && schema.isFalse() {
 		b.byName["=false"] = Shape{Name: "=false", Limits: []Limit{{"enum", "[]"}}}
 		return "=false"
 	}
 	key := b.key(schema)
-	if name, known := b.names[key]; known || key == "" || b.isIncompleteInIceberg(schema) {
+	if name, known := b.names[key]; known || key == "" || b.tangled != "" || b.isIncompleteInIceberg(schema) {
 		return name
 	}
 	if len(b.byName) > maxShapes || b.count > maxFlattened {
@@ -208,6 +216,7 @@ func (b *shapeBuilder) addShape(schema flatSchema) string {
 		s.NullOr = strings.TrimPrefix(s.Name, "?")
 	case len(schema.unions) > 0:
 		b.setUnion(&s, schema)
+		s.EitherOr = b.eitherOr(s, schema)
 	default:
 		b.setMembers(&s, schema)
 		b.setItems(&s, schema)

@@ -22,7 +22,7 @@ const (
 
 // Body returns a request's required body, which must match the named shape and one of the media
 // types. These may be ranges such as image/*, and default to application/json.
-func Body[T any](r *Request, shape string, mediaTypes ...string) T {
+func (r *Request) Body[T any](shape string, mediaTypes ...string) T {
 	var value T
 	if c := r.Content(true, mediaTypes...); c.declared != "" {
 		c.decode(shape, reflect.ValueOf(&value).Elem())
@@ -31,15 +31,15 @@ func Body[T any](r *Request, shape string, mediaTypes ...string) T {
 }
 
 // OptionalBody is like Body, but returns nil if the request has no body.
-func OptionalBody[T any](r *Request, shape string, mediaTypes ...string) *T {
+func (r *Request) OptionalBody[T any](shape string, mediaTypes ...string) *T {
 	c := r.Content(false, mediaTypes...)
-	return BodyAs[T](c, shape, c.declared)
+	return c.As[T](shape, c.declared)
 }
 
-// BodyAs returns the body if it has one of the media types, or else nil. It is for operations whose
+// As returns the body if it has one of the media types, or else nil. It is for operations whose
 // media types map to different Go types. Two fields with the same type and shape share one value,
 // so the body is decoded only once.
-func BodyAs[T any](c Content, shape string, mediaTypes ...string) *T {
+func (c Content) As[T any](shape string, mediaTypes ...string) *T {
 	if !c.hasType(mediaTypes) {
 		return nil
 	}
@@ -109,7 +109,7 @@ func (r *Request) Content(required bool, mediaTypes ...string) Content {
 	if c.declared == "" {
 		unsupported := runtime.Errorf(http.StatusUnsupportedMediaType, "",
 			"Request body must have Content-Type %s, not %q", strings.Join(mediaTypes, " or "), c.mediaType)
-		unsupported.Cause = entry.ErrMediaType
+		unsupported.Cause = entry.ErrUnchecked
 		r.fail(unsupported)
 	}
 	return c
@@ -122,9 +122,12 @@ func matchMediaType(contentType string, candidates []string) (mediaType, declare
 	if contentType == candidates[0] && (contentType == jsonType || contentType == formType) {
 		return contentType, contentType
 	}
-	mediaType, _, err := mime.ParseMediaType(contentType)
+	mediaType, parameters, err := mime.ParseMediaType(contentType)
 	if err != nil {
 		mediaType = strings.ToLower(strings.TrimSpace(contentType))
+	}
+	if selected := selectByParameters(mediaType, parameters, candidates); selected != "" {
+		return mediaType, selected
 	}
 	for _, general := range []bool{false, true} {
 		for _, candidate := range candidates {
@@ -137,6 +140,31 @@ func matchMediaType(contentType string, candidates []string) (mediaType, declare
 		}
 	}
 	return mediaType, ""
+}
+
+// selectByParameters returns the candidate of a media type that shares the most parameters with the
+// request, such as a version, or "" if none shares any. The charset doesn't count.
+func selectByParameters(mediaType string, sent map[string]string, candidates []string) (selected string) {
+	delete(sent, "charset")
+	most := 0
+	for _, candidate := range candidates {
+		if len(sent) == 0 || baseType(candidate) != mediaType {
+			continue
+		}
+		_, declared, _ := mime.ParseMediaType(candidate)
+		shared := 0
+		for name, value := range declared {
+			if own, ok := sent[name]; ok && strings.EqualFold(own, value) {
+				shared++
+			} else if ok {
+				shared -= len(declared)
+			}
+		}
+		if shared > most {
+			selected, most = candidate, shared
+		}
+	}
+	return selected
 }
 
 // decode validates the body and stores it in dest. Bytes and raw JSON are not copied.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/onceberg/onceberg/internal/wire/pattern"
 	"github.com/onceberg/onceberg/runtime/internal/gotype"
 )
 
@@ -65,8 +66,9 @@ type linkedShape struct {
 	rejectsRepeats bool
 
 	limits                  []limitCheck
-	enums                   []limitCheck // the enum limits only
-	rereads                 bool         // a limit reads the content of an array or object
+	enums                   []limitCheck      // the enum limits only
+	patterns                []*pattern.Linear // checked last, so that maxLength bounds their cost
+	rereads                 bool              // a limit reads the content of an array or object
 	maxItems, maxProperties *maxSize
 	rules                   *linkedRules
 
@@ -74,6 +76,8 @@ type linkedShape struct {
 	anyOf  []*linkedShape
 	tag    string
 	tagged map[string][]*linkedShape
+	// eitherOr is as in Shape.
+	eitherOr map[string]*linkedShape
 	// allTagged lists the variants in tagged, sorted by tag.
 	allTagged []*linkedShape
 	// tagTypes are the JSON types that the variants declare for the tag.
@@ -106,6 +110,8 @@ func (s *linkedShape) allVariants() []*linkedShape {
 	}
 	return s.allTagged
 }
+
+func (s *linkedShape) hasLimits() bool { return s.limits != nil || s.patterns != nil }
 
 func (s *linkedShape) allowsNull() bool { return s.nullOr != nil || s.types.allows(JSONNull) }
 
@@ -164,6 +170,10 @@ func (s Shape) link(linked map[string]*linkedShape) linkedShape {
 		anyOf: list(s.AnyOf...), tuple: list(s.Tuple...), tag: s.Tag, tagged: map[string][]*linkedShape{}, readOnly: s.ReadOnly,
 	}
 	l.plain = s.plainValues()
+	l.eitherOr = make(map[string]*linkedShape, len(s.EitherOr))
+	for property, name := range s.EitherOr {
+		l.eitherOr[property] = linked[name]
+	}
 	addProperties := func(names []string) {
 		for _, name := range names {
 			shape, declared := s.Members[name]

@@ -56,7 +56,8 @@ type decoder struct {
 	sizes     map[int]int
 	lowBudget int
 
-	schemaSteps int // see schemaCheck
+	schemaSteps int   // see schemaCheck
+	patternCost int64 // see pattern.MaxCost
 
 	block           strings.Builder // see newString
 	optionalStrings []string        // see newOptionalString
@@ -158,7 +159,7 @@ func (d *decoder) readUnion(s *linkedShape, t *gotype.Type, v reflect.Value, fou
 	}
 	d.score = d.score.plus(before)
 
-	hasOnlyVariants := s.properties == nil && s.limits == nil && !s.open
+	hasOnlyVariants := s.properties == nil && !s.hasLimits() && !s.open
 	if t == nil && hasOnlyVariants {
 		return nil
 	}
@@ -189,7 +190,7 @@ func (d *decoder) readContent(s *linkedShape, t *gotype.Type, v reflect.Value, f
 		}
 		err = setLiteral(s, t, v, value.json)
 	}
-	if s.limits == nil && s.rules == nil || err != nil || d.Failed() {
+	if !s.hasLimits() && s.rules == nil || err != nil || d.Failed() {
 		return err
 	}
 	if value.json == nil {
@@ -211,7 +212,15 @@ func (d *decoder) checkLimits(s *linkedShape, value limitedValue, offset int) *s
 			return &shapeError{problem: problem}
 		}
 	}
-	if s.rules == nil || d.strictness != allLimits {
+	if d.strictness != allLimits {
+		return nil
+	}
+	if value.jsonType == JSONString {
+		if err := d.checkPatterns(s, value.text); err != nil {
+			return err
+		}
+	}
+	if s.rules == nil {
 		return nil
 	}
 	return d.checkRules(s, value.jsonType, offset)

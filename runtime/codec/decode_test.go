@@ -34,7 +34,7 @@ func readBody[T any](mediaType string, body []byte, shapes Shapes, shape string,
 	r := httptest.NewRequest(http.MethodPost, "/", bytes.NewReader(body))
 	r.Header.Set("Content-Type", mediaType)
 	request := NewRequest(r, CheckerFor(shapes))
-	*dest = Body[T](request, shape, mediaType)
+	*dest = request.Body[T](shape, mediaType)
 	return request.Err()
 }
 

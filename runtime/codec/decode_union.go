@@ -75,18 +75,61 @@ func (d *decoder) checkUnion(s *linkedShape, found JSONType) *shapeError {
 		return tagErr
 	}
 	d.unionDepth++
-	start := d.Reader
-	err := d.checkVariants(variants, found)
-	if err != nil && JSONInteger.allowsAsInteger(found, start) {
-		d.returnTo(start)
-		err = d.checkVariants(variants, JSONInteger)
-	}
+	err := d.matchVariants(s, variants, found)
 	d.unionDepth--
 	failsAtOwnProperty := err != nil && !err.isTooLarge && len(err.path) == 1
 	if failsAtOwnProperty && tagErr != nil && s.variantsRequireTag() {
 		return tagErr
 	}
 	return err
+}
+
+// matchVariants is like checkVariants, but also tries 2.0 as an integer, and applies s.eitherOr.
+func (d *decoder) matchVariants(s *linkedShape, variants []*linkedShape, found JSONType) *shapeError {
+	start := d.Reader
+	err := d.checkVariants(variants, found)
+	switch {
+	case err != nil && JSONInteger.allowsAsInteger(found, start):
+		d.returnTo(start)
+		return d.checkVariants(variants, JSONInteger)
+	case err == nil && len(s.eitherOr) > 0 && found == JSONObject:
+		return d.checkEitherOr(s, start)
+	}
+	return err
+}
+
+// checkEitherOr returns an error if the object that the decoder has just read from start matches two
+// of the variants in s.eitherOr.
+func (d *decoder) checkEitherOr(s *linkedShape, start jsonread.Reader) *shapeError {
+	end, before := d.Reader, d.score
+	defer func() { d.Reader, d.score = end, before }()
+
+	present := make([]string, 0, 4)
+	d.returnTo(start)
+	for more := d.Open('}'); more; more = d.More('}') {
+		if name := d.Name(); s.eitherOr[string(name)] != nil && d.Peek() != 'n' && !slices.Contains(present, string(name)) {
+			present = append(present, string(name))
+		}
+		d.skip()
+	}
+	if len(present) < 2 {
+		return nil
+	}
+	var matched []string
+	for _, name := range present {
+		if d.returnTo(start); d.rereadBudget < 0 {
+			return nestedTooDeeply()
+		}
+		if err := d.readValue(s.eitherOr[name], nil, reflect.Value{}, false); err == nil {
+			matched = append(matched, strconv.Quote(name))
+		} else if err.isTooLarge {
+			return err
+		}
+		if len(matched) == 2 {
+			return &shapeError{problem: "must have either " + matched[0] + " or " + matched[1] + ", not both"}
+		}
+	}
+	return nil
 }
 
 // variantsRequireTag reports whether every object variant requires the tag.

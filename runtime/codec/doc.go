@@ -1,9 +1,9 @@
 // Package codec implements the behavior shared by generated handlers. Other code needs only Route,
 // JoinRoutes, Unmarshal and ErrOtherVariant.
 //
-// A handler reads its input from a Request with Required, Optional and Body, calls the API's
-// function, and writes the result with Respond. A JSON body is read in a single pass that checks
-// its syntax, validates it against its Shape and fills in the Go value.
+// A handler reads its input from a Request, as in request.Path("prefix").Required[string](), calls
+// the API's function, and writes the result with Respond. A JSON body is read in a single pass that
+// checks its syntax, validates it against its Shape and fills in the Go value.
 //
 // # Results
 //
@@ -11,8 +11,8 @@
 // its Set method, from github.com/oapi-codegen/nullable. A json.RawMessage is sent unchecked, so it
 // must be valid JSON, and you must not modify it after your function returns.
 //
-// If a required union or raw JSON value is unset, the client gets 500 and the log names the field.
-// An unset partition value is sent as null.
+// If a required union or raw JSON value is unset, or a field points to an unset union, the client
+// gets 500 and the log names the field. An unset partition value is sent as null.
 //
 // Iceberg's spec requires properties that valid data lacks, such as a version 1 snapshot's summary.
 // If you decoded one of Iceberg's own types from JSON that lacked a property, it stays absent while
@@ -29,10 +29,12 @@
 //
 // A JSON body without a schema holds a json.Number wherever a float64 might round, and one with
 // "format: binary" is a json.RawMessage. If an input has several body fields, JSONBody serves all
-// JSON media types that share a schema.
+// JSON media types that share a schema. Parameters such as "version=2" select among otherwise equal
+// media types; a request that matches none gets the first.
 //
 // A form must be UTF-8, or Latin-1 if the request says so. One that the spec declares with another
-// charset is passed on as bytes. A blank nullable field becomes null, except in url.Values.
+// charset is passed on as bytes. A blank nullable field becomes null, except in url.Values. A form
+// or query may have 10,000 fields.
 //
 // # Parameters
 //
@@ -61,8 +63,9 @@
 //     additionalProperties. A nullable one counts as absent only if that satisfies a constraint
 //     such as "not" or "then".
 //   - A value may match several oneOf variants, as strings do in Iceberg's PrimitiveTypeValue,
-//     unless the variants only list required properties. For an either-or, declare their types
-//     outside it.
+//     unless the variants only list required properties, or each object variant requires a property
+//     that no other declares. The latter excludes nested unions, discriminators and Iceberg's
+//     Reference.
 //   - Without a type, "properties" implies an object and "items" an array. An empty enum is ignored.
 //   - Integers must fit in 64 bits. 2.0 is an integer, except in a discriminator's mapping or in the
 //     body of an Iceberg operation, where Java couldn't read it back. Between otherwise equal
@@ -88,7 +91,7 @@
 //
 // # Unions
 //
-// A generated union has a Visit method, and AsX and FromX methods for each variant X:
+// A generated union has a Visit method, and AsX, FromX and WithX methods for each variant X:
 //
 //   - Without a discriminator, Visit picks the valid variant that declares the largest number of
 //     the value's properties, or the closest match if none is valid.
@@ -96,6 +99,8 @@
 //   - FromX sets the union and its discriminator. If several discriminator values map to X, it uses
 //     the first unless you set the field yourself. It fails if a required union in X is unset.
 //     It writes a whole float or double as 2.0, because Iceberg's Java client rejects 2.
+//   - WithX calls FromX on a copy and returns it. If that fails, the copy keeps the error, and
+//     encoding it or calling AsX fails. If the union has a field WithX, the method is WithXVariant.
 //
 // # Inherited discriminators
 //

@@ -7,6 +7,7 @@ import (
 
 	"github.com/onceberg/onceberg/internal/wire/jsonread"
 	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
 // shapeError describes an invalid JSON value.
@@ -53,7 +54,9 @@ func invalidBody(e *shapeError) error {
 // response returns an error response with e's status and a formatted message.
 func (e *shapeError) response(format string, args ...any) *runtime.Error {
 	if e.isTooLarge {
-		return runtime.Errorf(http.StatusRequestEntityTooLarge, "", format, args...)
+		err := runtime.Errorf(http.StatusRequestEntityTooLarge, "", format, args...)
+		err.Cause = entry.ErrUnchecked
+		return err
 	}
 	return badRequest(nil, format, args...)
 }

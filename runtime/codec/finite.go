@@ -30,7 +30,7 @@ func isNaNOrInfinity(text string) bool {
 // named shape expects a number.
 func (c *Checker) CheckFiniteValues(p Parameter, shape string) {
 	p.shape = nil
-	if err := checkFinite(Values(p), p.name, c.shape(shape)); err != nil {
+	if err := checkFinite(p.Values(), p.name, c.shape(shape)); err != nil {
 		p.request.fail(p.invalid(err))
 	}
 }

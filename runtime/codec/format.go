@@ -23,7 +23,7 @@ func formatCheck(name string) limitCheck {
 		})
 	}
 	isValid := formats[name]
-	return newCheck(JSONString, "must have the format "+name, func(v limitedValue) bool {
+	return newCheck(JSONString, "must have the format "+strings.TrimPrefix(name, "swagger-"), func(v limitedValue) bool {
 		return isValid == nil || isValid(string(v.text))
 	})
 }
@@ -35,10 +35,9 @@ var formats = map[string]func(string) bool{
 		date, clock, _ := strings.Cut(strings.ToUpper(text), "T")
 		return isDate(date) && isTime(clock)
 	},
-	"duration": func(text string) bool {
-		return hasDurationUnits(text) && !strings.HasSuffix(text, "P") && !strings.HasSuffix(text, "T")
-	},
-	"uuid": func(text string) bool { return len(text) == 36 && uuid.Validate(text) == nil }, // only the standard form
+	"duration":         isDuration,
+	"swagger-duration": func(text string) bool { return isDuration(text) || isGoDuration(text) },
+	"uuid":             func(text string) bool { return len(text) == 36 && uuid.Validate(text) == nil }, // only the standard form
 	"email": func(text string) bool {
 		_, err := mail.ParseAddress("<" + text + ">")
 		if err != nil {
@@ -74,8 +73,10 @@ var (
 	// isTime follows RFC 3339, whereas time.Parse rejects leap seconds and accepts one-digit hours.
 	isTime           = matcher(`^([01]\d|2[0-3]):[0-5]\d:([0-5]\d|60)(\.\d+)?([Zz]|[+-]([01]\d|2[0-3]):[0-5]\d)$`)
 	hasDurationUnits = matcher(`^-?P(\d+W|(\d+Y)?(\d+M)?(\d+D)?(T(\d+H)?(\d+M)?(\d+(\.\d+)?S)?)?)$`)
-	hasHostLabels    = matcher(`^([[:alnum:]]([[:alnum:]-]{0,61}[[:alnum:]])?\.)+$`)
-	hasScheme        = matcher(`^[[:alpha:]][[:alnum:]+.-]*:`)
+	// isGoDuration matches 1h30m0s, and go-swagger's longer units, as in "3 weeks".
+	isGoDuration  = matcher(`^[+-]?(0|( *(\d+\.?\d*|\.\d+) *(?i:[nuµμmshdw][a-z]*))+)$`)
+	hasHostLabels = matcher(`^([[:alnum:]]([[:alnum:]-]{0,61}[[:alnum:]])?\.)+$`)
+	hasScheme     = matcher(`^[[:alpha:]][[:alnum:]+.-]*:`)
 
 	// ipv6Tag matches the start of an RFC 5321 address literal, which net/mail may reject.
 	ipv6Tag = lazyRegexp(`(?i)@\[IPv6:`)
@@ -97,6 +98,10 @@ func matcher(expression string) func(string) bool {
 func isDate(text string) bool {
 	_, err := time.Parse(time.DateOnly, text)
 	return err == nil
+}
+
+func isDuration(text string) bool {
+	return hasDurationUnits(text) && !strings.HasSuffix(text, "P") && !strings.HasSuffix(text, "T")
 }
 
 func isURIReference(text string) bool {

@@ -34,18 +34,18 @@ type allInput struct {
 
 func readAllInput(r *Request) allInput {
 	return allInput{
-		Required[int64](r.Path("count")), Required[[]string](r.Path("names")), Optional[string](r.Query("text")),
-		Optional[int32](r.Query("size")), Optional[bool](r.Query("flag")), Optional[float64](r.Query("ratio")),
-		OptionalList[int64](r.Query("each")), OptionalList[string](r.Query("joined").Split(",")), Optional[item](r.Query("filter").JSON()),
-		OptionalList[string](r.Header("x-list")), Optional[string](r.Header("X-Line")), Optional[string](r.Cookie("session")),
-		Optional[json.Number](r.Query("exact")),
+		r.Path("count").Required[int64](), r.Path("names").Required[[]string](), r.Query("text").Optional[string](),
+		r.Query("size").Optional[int32](), r.Query("flag").Optional[bool](), r.Query("ratio").Optional[float64](),
+		r.Query("each").OptionalList[int64](), r.Query("joined").Split(",").OptionalList[string](), r.Query("filter").JSON().Optional[item](),
+		r.Header("x-list").OptionalList[string](), r.Header("X-Line").Optional[string](), r.Cookie("session").Optional[string](),
+		r.Query("exact").Optional[json.Number](),
 	}
 }
 
 func readStrictInput(r *Request) []any {
 	return []any{
-		Required[string](r.Query("text")), Required[[]int8](r.Query("list")),
-		Required[int64](r.Header("X-Count")), Required[string](r.Cookie("session")),
+		r.Query("text").Required[string](), r.Query("list").Required[[]int8](),
+		r.Header("X-Count").Required[int64](), r.Cookie("session").Required[string](),
 	}
 }
 
@@ -154,7 +154,7 @@ func TestEmptyHeaderElements(t *testing.T) {
 		r.Header.Set("List", test.header)
 		r.Header.Set("Accept", test.header)
 		request := NewRequest(r, checker)
-		got := fmt.Sprintf("%q", OptionalList[string](request.Header("List").Check(test.shape)))
+		got := fmt.Sprintf("%q", request.Header("List").Check(test.shape).OptionalList[string]())
 		if err := request.Err(); err != nil {
 			got = err.Error()
 		}
@@ -162,7 +162,7 @@ func TestEmptyHeaderElements(t *testing.T) {
 			t.Errorf("%s %q: got %s, want %s", test.shape, test.header, got, test.want)
 		}
 		// Accept differs only in that it is never rejected.
-		accepted := fmt.Sprintf("%q", OptionalList[string](request.Header("Accept").Check(test.shape)))
+		accepted := fmt.Sprintf("%q", request.Header("Accept").Check(test.shape).OptionalList[string]())
 		if request.Err() == nil && accepted != got {
 			t.Errorf("%s %q: got %s for Accept, want %s", test.shape, test.header, accepted, got)
 		}
@@ -183,8 +183,8 @@ func TestListOfNullableElements(t *testing.T) {
 		"size=&kind=":    "[] []",
 	} {
 		request := NewRequest(httptest.NewRequest(http.MethodGet, "/?"+query, nil), checker)
-		sizes, _ := json.Marshal(append([]nullable.Nullable[int]{}, OptionalList[nullable.Nullable[int]](request.Query("size").Check("sizes"))...))
-		kinds, _ := json.Marshal(append([]nullable.Nullable[string]{}, OptionalList[nullable.Nullable[string]](request.Query("kind"))...))
+		sizes, _ := json.Marshal(append([]nullable.Nullable[int]{}, request.Query("size").Check("sizes").OptionalList[nullable.Nullable[int]]()...))
+		kinds, _ := json.Marshal(append([]nullable.Nullable[string]{}, request.Query("kind").OptionalList[nullable.Nullable[string]]()...))
 		got := fmt.Sprintf("%s %s", sizes, kinds)
 		if err := request.Err(); err != nil {
 			got = err.Error()
@@ -200,8 +200,20 @@ func TestStringMethodIsIgnored(t *testing.T) {
 	checker := CheckerFor(Shapes{"day": {Types: JSONInteger, Limits: []Limit{{"enum", `[0,1]`}}}})
 	for day, isValid := range map[string]bool{"0": true, "1": true, "01": true, "2": false} {
 		request := NewRequest(httptest.NewRequest(http.MethodGet, "/?day="+day, nil), checker)
-		if Required[time.Weekday](request.Query("day").Check("day")); (request.Err() == nil) != isValid {
+		if request.Query("day").Check("day").Required[time.Weekday](); (request.Err() == nil) != isValid {
 			t.Errorf("%s: got the error %v", day, request.Err())
+		}
+	}
+}
+
+func TestMediaTypeParametersSelectTheBody(t *testing.T) {
+	t.Parallel()
+	candidates := []string{"a/b; v=1", "a/b; charset=utf-8", "a/b; v=2", "a/b; v=2; x=1", "a/b; v=4; x=1"}
+	for sent, want := range map[string]int{
+		"a/b": 0, "a/b; v=3": 0, "a/b; charset=utf-8": 0, `A/b;charset=utf-8;V="2"`: 2, "a/b; x=1; v=2": 3, "a/b; v=4": 4, "a/b; v=3; x=1": 0,
+	} {
+		if _, got := matchMediaType(sent, candidates); got != candidates[want] {
+			t.Errorf("%s matched %q, want %q", sent, got, candidates[want])
 		}
 	}
 }
@@ -214,7 +226,7 @@ func TestMediaTypeHeadersAreNotChecked(t *testing.T) {
 			r := httptest.NewRequest(http.MethodGet, "/", nil)
 			r.Header[http.CanonicalHeaderKey(name)] = values
 			request := NewRequest(r, checker)
-			got := Required[string](request.Header(name).Check("json"))
+			got := request.Header(name).Check("json").Required[string]()
 			if err := request.Err(); (err != nil) != isChecked || got != r.Header.Get(name) {
 				t.Errorf("%s %q: got %q and the error %v", name, values, got, err)
 			}
@@ -252,10 +264,28 @@ func TestBlankFormFields(t *testing.T) {
 			return NewRequest(r, checker)
 		}
 		asJSON, asValues := newRequest(), newRequest()
-		got := Body[json.RawMessage](asJSON, test.shape, mediaType)
-		Body[url.Values](asValues, test.shape, mediaType)
+		got := asJSON.Body[json.RawMessage](test.shape, mediaType)
+		asValues.Body[url.Values](test.shape, mediaType)
 		if isValid := want != ""; (asJSON.Err() == nil) != isValid || (asValues.Err() == nil) != isValid || isValid && string(got) != want {
 			t.Errorf("%s: got %s with the errors %v and %v, want %q", body, got, asJSON.Err(), asValues.Err(), want)
+		}
+	}
+}
+
+func TestTooManyFields(t *testing.T) {
+	t.Parallel()
+	read := func(r *Request) []any { return []any{r.Query("text").Optional[string](), r.Body[item]("", formType)} }
+	most := "name=n" + strings.Repeat("&a=1", maxQueryFields-1)
+	for _, c := range []struct{ query, form, want string }{
+		{most, most, ""},
+		{most, most + "&a=1", "Request body has more than 10000 form fields"},
+		{most + "&a=1", most, "The query string has more than 10000 parameters"},
+	} {
+		request := httptest.NewRequest(http.MethodPost, "/a/1/n?"+c.query, strings.NewReader(c.form))
+		request.Header.Set("Content-Type", formType)
+		_, response := call(read, request)
+		if !strings.Contains(response.Body.String(), c.want) || (response.Code == http.StatusNoContent) != (c.want == "") {
+			t.Errorf("POST returned %d %s, want %q", response.Code, response.Body, c.want)
 		}
 	}
 }
@@ -271,8 +301,8 @@ func TestReadBody(t *testing.T) {
 	read := func(r *Request) bodies {
 		c := r.Content(false, jsonType, formType, "application/merge-patch+json", textType, "image/*", "multipart/form-data")
 		return bodies{
-			BodyAs[item](c, "", jsonType, formType), BodyAs[[]item](c, "", "application/merge-patch+json"),
-			BodyAs[string](c, "", textType), BodyAs[[]byte](c, "", "image/*", "multipart/form-data"),
+			c.As[item]("", jsonType, formType), c.As[[]item]("", "application/merge-patch+json"),
+			c.As[string]("", textType), c.As[[]byte]("", "image/*", "multipart/form-data"),
 		}
 	}
 	for _, test := range []struct {
@@ -306,7 +336,7 @@ func TestReadBody(t *testing.T) {
 			t.Errorf("POST of %q returned %d %s, want %d", mediaType, response.Code, response.Body, status)
 		}
 	}
-	required := func(r *Request) item { return Body[item](r, "") }
+	required := func(r *Request) item { return r.Body[item]("") }
 	if _, response := call(required, httptest.NewRequest(http.MethodPost, "/a/1/n", nil)); !strings.Contains(response.Body.String(), "Request body is required") {
 		t.Errorf("POST without a body returned %d %s, want \"Request body is required\"", response.Code, response.Body)
 	}

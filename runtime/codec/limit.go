@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math"
 	"math/big"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -48,6 +47,14 @@ func (m *maxSize) isReached(size int, level strictness) bool {
 }
 
 func (s *linkedShape) addLimit(limit Limit) {
+	if limit.Keyword == "pattern" {
+		compiled, err := pattern.Compile(limit.Value)
+		if err != nil {
+			panic(fmt.Errorf("codec: %w", err))
+		}
+		s.patterns = append(s.patterns, compiled)
+		return
+	}
 	check := limit.compile()
 	s.limits = append(s.limits, check)
 	lower := func(current *maxSize, jsonType JSONType) *maxSize {
@@ -74,9 +81,6 @@ func (l Limit) compile() limitCheck {
 	switch l.Keyword {
 	case "enum":
 		return enumCheck(l.Value)
-	case "pattern":
-		compiled := regexp.MustCompile(pattern.ForGo(l.Value))
-		return newCheck(JSONString, "must match the pattern "+l.Value, func(v limitedValue) bool { return compiled.Match(v.text) })
 	case "format":
 		return formatCheck(l.Value)
 	case "uniqueItems":
@@ -103,6 +107,19 @@ func (l Limit) compile() limitCheck {
 		})
 	}
 	panic(fmt.Sprintf("codec: unknown limit %q", l.Keyword))
+}
+
+// checkPatterns matches a string against the patterns of s.
+func (d *decoder) checkPatterns(s *linkedShape, text []byte) *shapeError {
+	for _, p := range s.patterns {
+		if d.patternCost += p.Cost(len(text)); d.patternCost > pattern.MaxCost {
+			return &shapeError{problem: "is too large to validate: " + p.Limit(), isTooLarge: true}
+		}
+		if !p.Match(text) {
+			return &shapeError{problem: "must match the pattern " + p.Source}
+		}
+	}
+	return nil
 }
 
 // newCheck returns a check that applies to values of the given types.

@@ -46,6 +46,44 @@ func TestLimits(t *testing.T) {
 	}
 }
 
+func TestPatternsHaveALimit(t *testing.T) {
+	t.Parallel()
+	costly := Limit{"pattern", "[a-z0-9]{1,255}@"}
+	shapes := Shapes{
+		"Costly":  {Limits: []Limit{costly}},
+		"Short":   {Limits: []Limit{costly, {"maxLength", "253"}}},
+		"Base64":  {Limits: []Limit{{"pattern", "^[A-Za-z0-9+/]*=*$"}}},
+		"Bounded": {Limits: []Limit{{"pattern", "^.{0,1000}$"}}},
+		"List":    {Items: "Costly"},
+		"Notes":   {Items: "Bounded"},
+		"Union":   {AnyOf: []string{"Costly", "Base64"}},
+	}
+	text := func(size int) string { return `"a@` + strings.Repeat("a", size-2) + `"` } // matches at once
+	list := func(count, size int) string { return "[" + strings.Repeat(text(size)+",", count-1) + text(size) + "]" }
+	for _, test := range []struct {
+		shape, value string
+		status       int
+		message      string
+	}{
+		{"Costly", text(900_000), 0, ""},
+		{"List", list(20_000, 30), 0, ""},
+		{"Notes", list(600, 1000), 0, ""},
+		{"Costly", text(1_000_000), 413, "the limit for the pattern [a-z0-9]{1,255}@ is 976562 bytes"},
+		{"List", list(20, 100_000), 413, "/9 is too large to validate"},
+		{"Union", text(1_000_000), 413, "is too large to validate"},
+		{"Short", text(1_000_000), 400, "must have at most 253 characters"},
+		{"Base64", text(2_000_000), 400, "must match the pattern"},
+		{"Bounded", text(2_000_000), 400, "must match the pattern"},
+	} {
+		_, err := shapes.check(test.shape, []byte(test.value))
+		if test.status != 0 {
+			wantError(t, test.shape, err, test.status, test.message)
+		} else if err != nil {
+			t.Errorf("%s: check = %v, want nil", test.shape, err)
+		}
+	}
+}
+
 // Each variant of a union reads the value again. Nested unions must not take exponential time.
 func TestUnionsLimitRereading(t *testing.T) {
 	t.Parallel()
@@ -131,9 +169,9 @@ func TestValues(t *testing.T) {
 	read := func(query string) ([]url.Values, error) {
 		r := NewRequest(httptest.NewRequest("GET", "/?"+query, nil), checker)
 		values := []url.Values{
-			RequiredValues(r.Query("deep").Check("Page")),
-			Values(r.Query("pairs").Split(",").Check("Page")),
-			Values(r.Query("page").Exploded("deep", "pairs").Check("Page")),
+			r.Query("deep").Check("Page").RequiredValues(),
+			r.Query("pairs").Split(",").Check("Page").Values(),
+			r.Query("page").Exploded("deep", "pairs").Check("Page").Values(),
 		}
 		return values, r.Err()
 	}

@@ -16,7 +16,7 @@ func postMove(checker *Checker, path, body string) *httptest.ResponseRecorder {
 	table := NewRouteTable([]*runtime.Operation{op})
 	table.Add(op, nil, func(w http.ResponseWriter, r *http.Request) error {
 		request := NewRequest(r, checker)
-		Body[json.RawMessage](request, "Move")
+		request.Body[json.RawMessage]("Move")
 		if request.Err() != nil {
 			return request.Err()
 		}

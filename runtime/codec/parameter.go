@@ -11,16 +11,17 @@ import (
 // The parameter locations, as they appear in messages.
 const inPath, inQuery, inHeader, inCookie = "Path", "Query", "Header", "Cookie"
 
-// Parameter is a request parameter. Its methods return copies that deviate from OpenAPI's default
-// style, and Required, Optional, OptionalList and Values read its value.
+// Parameter is a request parameter. Required, Optional, OptionalList and Values read its value,
+// and methods such as Split return a copy that deviates from OpenAPI's default style.
 type Parameter struct {
 	request   *Request
 	in, name  string
 	shape     *linkedShape
 	separator string
 	others    []string
+	whole     []string // see SplitDecoded
 
-	isJSON, exploded, encoded, reserved, allowsEmpty bool
+	isJSON, exploded, encoded, reserved, allowsEmpty, splitsDecoded bool
 }
 
 // Check sets the shape that the value must have.
@@ -39,6 +40,14 @@ func (p Parameter) JSON() Parameter {
 // names and values.
 func (p Parameter) Split(separator string) Parameter {
 	p.separator = separator
+	return p
+}
+
+// SplitDecoded declares that %2C separates the elements of a list in the path or query, unless the
+// list also has a plain comma, a space follows, or it is part of one of the whole values.
+func (p Parameter) SplitDecoded(whole ...string) Parameter {
+	p.splitsDecoded = true
+	p.whole = whole
 	return p
 }
 
@@ -146,6 +155,23 @@ func (p *Parameter) queryTexts(isList bool) []string {
 	return nil
 }
 
+// splitDecoded returns the elements of a list whose commas were all encoded. See SplitDecoded.
+func (p *Parameter) splitDecoded(list string) (elements []string) {
+	for rest := list + ","; rest != ""; {
+		end := 0
+		for rest[end] != ',' || strings.HasPrefix(rest[end:], ", ") {
+			end++
+		}
+		for _, value := range p.whole {
+			if strings.HasPrefix(rest, value+",") {
+				end = max(end, len(value))
+			}
+		}
+		elements, rest = append(elements, rest[:end]), rest[end+1:]
+	}
+	return elements
+}
+
 func (p *Parameter) rawQuery() string {
 	query := p.request.http.URL.RawQuery
 	if p.request.allowsSemicolons {
@@ -164,7 +190,9 @@ func (p *Parameter) query() url.Values {
 		return p.request.query
 	}
 	query, err := url.ParseQuery(p.rawQuery())
-	if err != nil {
+	if hasTooManyFields(p.rawQuery(), err) {
+		p.request.fail(badRequest(err, "The query string has more than %d parameters", maxQueryFields))
+	} else if err != nil {
 		p.request.fail(badRequest(err, "The query string is malformed"))
 	}
 	if !p.reserved {

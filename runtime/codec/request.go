@@ -5,7 +5,7 @@ import (
 	"net/url"
 )
 
-// Request reads an operation's input. The functions that read from it don't return errors, so that
+// Request reads an operation's input. The methods that read from it don't return errors, so that
 // a handler can read all fields in one expression and then call Err.
 type Request struct {
 	http    *http.Request
@@ -14,7 +14,7 @@ type Request struct {
 	content Content    // see LastContent
 	err     error
 
-	// decoded caches the last result of BodyAs, whose shape is decodedShape.
+	// decoded caches the last result of Content.As, whose shape is decodedShape.
 	decoded      any
 	decodedShape string
 

@@ -47,6 +47,9 @@ type Shape struct {
 	// Tagged, only the variants listed there are possible.
 	Tag    string
 	Tagged map[string][]string
+	// EitherOr maps properties to the only variant in AnyOf that requires them. An object that has
+	// two of them, neither null, must not match both variants.
+	EitherOr map[string]string
 	// Closed rejects properties that are not in Members.
 	Closed bool
 	// Limits and Rules constrain values. They apply to null only if Types is zero.

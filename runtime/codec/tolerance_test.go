@@ -27,7 +27,7 @@ func TestRealClientCommits(t *testing.T) {
 	})
 	handler := func(w http.ResponseWriter, r *http.Request) error {
 		request := codec.NewRequest(r, checker)
-		body := codec.Body[map[string][]json.RawMessage](request, "CommitTableRequest")
+		body := request.Body[map[string][]json.RawMessage]("CommitTableRequest")
 		if err := request.Err(); err != nil {
 			return err
 		}

@@ -3,6 +3,7 @@ package codec
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"reflect"
 	"slices"
 
@@ -18,8 +19,8 @@ import (
 // Unlike WithChangedFields, it encodes every field, which fills in nested constants and required
 // lists.
 func MarshalWithFields[U any](union []byte, holder *U) ([]byte, error) {
-	if string(union) == "null" {
-		return union, nil
+	if string(union) == "null" || gotype.UnionError(union) != nil {
+		return MarshalUnion(union)
 	}
 	properties, err := propertiesOf(union)
 	if err != nil {
@@ -30,7 +31,7 @@ func MarshalWithFields[U any](union []byte, holder *U) ([]byte, error) {
 		text, err := marshalField(field, v.Field(field.Index))
 		switch {
 		case err != nil:
-			return nil, err
+			return nil, fmt.Errorf("field %s: %w", field.Name, err)
 		case text != nil:
 			properties[field.Name] = keepDropped(text, properties[field.Name], v.Field(field.Index))
 		case string(properties[field.Name]) != "null":

@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"github.com/onceberg/onceberg/internal/wire/jsonread"
+	"github.com/onceberg/onceberg/runtime/internal/gotype"
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
@@ -38,6 +39,9 @@ func As[T any](union []byte, descriptions ...Variant) (value T, err error) {
 // decodeVariant implements As. A generic function is instantiated for each of the hundreds of types
 // in a large spec, so As delegates to this one, which is compiled only once.
 func decodeVariant(union []byte, pointer any, descriptions []Variant) error {
+	if err := gotype.UnionError(union); err != nil {
+		return err
+	}
 	value := reflect.ValueOf(pointer).Elem()
 	var mismatch *shapeError
 	for _, description := range descriptions {

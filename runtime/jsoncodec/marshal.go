@@ -12,7 +12,8 @@ import (
 
 // Marshal is like json.Marshal, but doesn't escape <, > and &, and encodes nil slices and maps as
 // [] and {}, because the Iceberg spec doesn't allow null for a required list. It also fills in the
-// constants of generated models, and encodes their unset required nullables as null.
+// constants of generated models, and encodes their unset required nullables as null. It fails if a
+// field points to an unset union.
 //
 // A nil slice or map stays null inside an interface value, or a type with its own MarshalJSON or
 // MarshalText. []byte and json.RawMessage don't count as lists.

@@ -19,6 +19,7 @@ func TestSuites(t *testing.T) {
 	c.Spec, c.Router = "openapi.yaml", "http"
 	s.add(t, "defaults", read(t, "testdata/defaults/openapi.yaml"), c, "defaults/defaults_test.go", "values/post_test.go")
 	s.add(t, "constraints", read(t, "testdata/constraints/openapi.yaml"), c, "constraints/constraints_test.go", "values/post_test.go")
+	s.add(t, "swagger", read(t, "testdata/swagger/openapi.yaml"), c, "swagger/swagger_test.go", "values/post_test.go")
 	s.run(t)
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/runtime/codec"
 	"github.com/onceberg/onceberg/runtime/sqlguard"
 )
 
@@ -58,6 +59,38 @@ func TestWrongContentTypeDoesNotConsumeKey(t *testing.T) {
 					t.Errorf("%v, %s, %s: got %v, want %s", mode, place, c.path, got, c.want)
 				}
 			}
+		}
+	}
+}
+
+// A paused or starved node can exceed a limit of validation with a valid request.
+func TestCostlyValidationDoesNotConsumeKey(t *testing.T) {
+	t.Parallel()
+	op := generated.FindOperation("createNamespace")
+	for _, mode := range []runtime.Mode{runtime.ModeTwoPhase, runtime.ModeTransactional} {
+		limit := "the limit is 2s"
+		compile := func(string, map[string]func(string) bool, func([]string) (bool, bool)) func([]byte, int, int) (bool, string, int) {
+			return func([]byte, int, int) (bool, string, int) { return true, limit, 0 }
+		}
+		checker := codec.CheckerFor(codec.Shapes{"S": {Rules: &codec.Rules{Conditions: []codec.Condition{{}}, Compile: compile}}})
+		guard := openGuard(t, filepath.Join(t.TempDir(), "keys.db"), runtime.Config{Mode: mode, Logger: slog.New(slog.DiscardHandler)})
+		table := codec.NewRouteTable([]*runtime.Operation{op})
+		table.Add(op, guard, func(w http.ResponseWriter, r *http.Request) error {
+			request := codec.NewRequest(r, checker)
+			if request.Body[generated.CreateNamespaceRequest]("S"); request.Err() != nil {
+				return request.Err()
+			}
+			return codec.Respond(w, r, op, generated.CreateNamespaceResponse{})
+		})
+		server, key := codec.NewRouter(table.Routes()), uuid.Must(uuid.NewV7()).String()
+		for _, want := range []int{http.StatusRequestEntityTooLarge, http.StatusOK} {
+			r := httptest.NewRequest(http.MethodPost, "/v1/namespaces", strings.NewReader(`{"namespace":["n"]}`))
+			r.Header = http.Header{"Content-Type": {"application/json"}, "Idempotency-Key": {key}}
+			w := httptest.NewRecorder()
+			if server.ServeHTTP(w, r); w.Code != want {
+				t.Errorf("%v: got %d %s, want %d", mode, w.Code, w.Body, want)
+			}
+			limit = ""
 		}
 	}
 }

@@ -71,7 +71,7 @@ func serveRawJSON(t *testing.T, config runtime.Config, op *runtime.Operation, qu
 	defer guard.Close(t.Context())
 	handler := guard.Handler(op, op.Path, func(w http.ResponseWriter, r *http.Request) error {
 		request := codec.NewRequest(r, codec.CheckerFor(nil))
-		codec.Body[json.RawMessage](request, "")
+		request.Body[json.RawMessage]("")
 		if err := request.Err(); err != nil {
 			return err
 		}

@@ -17,7 +17,7 @@ func (api *API) handleGetConfig(w http.ResponseWriter, r *http.Request) error {
 	request := codec.NewRequest(r, shapeChecker)
 	request.DeclareIceberg()
 	in := GetConfigInput{
-		Warehouse: codec.Optional[string](request.Query("warehouse")),
+		Warehouse: request.Query("warehouse").Optional[string](),
 	}
 	if err := request.Err(); err != nil {
 		return err
@@ -37,7 +37,7 @@ func (api *API) handleGetToken(w http.ResponseWriter, r *http.Request) error {
 	request := codec.NewRequest(r, shapeChecker)
 	request.DeclareIceberg()
 	in := GetTokenInput{
-		Body: codec.Body[OAuthTokenRequest](request, "", "application/x-www-form-urlencoded"),
+		Body: request.Body[OAuthTokenRequest]("", "application/x-www-form-urlencoded"),
 	}
 	if err := request.Err(); err != nil {
 		return err
@@ -56,10 +56,10 @@ func (api *API) handleListNamespaces(w http.ResponseWriter, r *http.Request) err
 	}
 	request := codec.NewRequest(r, shapeChecker)
 	in := ListNamespacesInput{
-		Prefix:    codec.Required[string](request.Path("prefix")),
-		PageSize:  codec.Optional[int64](request.Query("pageSize").Check("=integer minimum 1")),
-		PageToken: codec.Optional[string](request.Query("pageToken")),
-		Parent:    codec.Optional[string](request.Query("parent")),
+		Prefix:    request.Path("prefix").Required[string](),
+		PageSize:  request.Query("pageSize").Check("=integer minimum 1").Optional[int64](),
+		PageToken: request.Query("pageToken").Optional[string](),
+		Parent:    request.Query("parent").Optional[string](),
 		Splitter:  request.Query("parent").Levels(),
 	}
 	if err := request.Err(); err != nil {
@@ -79,8 +79,8 @@ func (api *API) handleCreateNamespace(w http.ResponseWriter, r *http.Request) er
 	}
 	request := codec.NewRequest(r, shapeChecker)
 	in := CreateNamespaceInput{
-		Prefix: codec.Required[string](request.Path("prefix")),
-		Body:   codec.Body[CreateNamespaceRequest](request, "CreateNamespaceRequest"),
+		Prefix: request.Path("prefix").Required[string](),
+		Body:   request.Body[CreateNamespaceRequest]("CreateNamespaceRequest"),
 	}
 	if err := request.Err(); err != nil {
 		return err
@@ -99,8 +99,8 @@ func (api *API) handleLoadNamespaceMetadata(w http.ResponseWriter, r *http.Reque
 	}
 	request := codec.NewRequest(r, shapeChecker)
 	in := LoadNamespaceMetadataInput{
-		Prefix:    codec.Required[string](request.Path("prefix")),
-		Namespace: codec.Required[string](request.Path("namespace")),
+		Prefix:    request.Path("prefix").Required[string](),
+		Namespace: request.Path("namespace").Required[string](),
 		Splitter:  request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
@@ -120,8 +120,8 @@ func (api *API) handleDropNamespace(w http.ResponseWriter, r *http.Request) erro
 	}
 	request := codec.NewRequest(r, shapeChecker)
 	in := DropNamespaceInput{
-		Prefix:    codec.Required[string](request.Path("prefix")),
-		Namespace: codec.Required[string](request.Path("namespace")),
+		Prefix:    request.Path("prefix").Required[string](),
+		Namespace: request.Path("namespace").Required[string](),
 		Splitter:  request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
@@ -140,8 +140,8 @@ func (api *API) handleNamespaceExists(w http.ResponseWriter, r *http.Request) er
 	}
 	request := codec.NewRequest(r, shapeChecker)
 	in := NamespaceExistsInput{
-		Prefix:    codec.Required[string](request.Path("prefix")),
-		Namespace: codec.Required[string](request.Path("namespace")),
+		Prefix:    request.Path("prefix").Required[string](),
+		Namespace: request.Path("namespace").Required[string](),
 		Splitter:  request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
@@ -160,9 +160,9 @@ func (api *API) handleUpdateProperties(w http.ResponseWriter, r *http.Request) e
 	}
 	request := codec.NewRequest(r, shapeChecker)
 	in := UpdatePropertiesInput{
-		Prefix:    codec.Required[string](request.Path("prefix")),
-		Namespace: codec.Required[string](request.Path("namespace")),
-		Body:      codec.Body[UpdateNamespacePropertiesRequest](request, "UpdateNamespacePropertiesRequest"),
+		Prefix:    request.Path("prefix").Required[string](),
+		Namespace: request.Path("namespace").Required[string](),
+		Body:      request.Body[UpdateNamespacePropertiesRequest]("UpdateNamespacePropertiesRequest"),
 		Splitter:  request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
@@ -182,10 +182,10 @@ func (api *API) handleListTables(w http.ResponseWriter, r *http.Request) error {
 	}
 	request := codec.NewRequest(r, shapeChecker)
 	in := ListTablesInput{
-		Prefix:    codec.Required[string](request.Path("prefix")),
-		Namespace: codec.Required[string](request.Path("namespace")),
-		PageSize:  codec.Optional[int64](request.Query("pageSize").Check("=integer minimum 1")),
-		PageToken: codec.Optional[string](request.Query("pageToken")),
+		Prefix:    request.Path("prefix").Required[string](),
+		Namespace: request.Path("namespace").Required[string](),
+		PageSize:  request.Query("pageSize").Check("=integer minimum 1").Optional[int64](),
+		PageToken: request.Query("pageToken").Optional[string](),
 		Splitter:  request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
@@ -205,10 +205,10 @@ func (api *API) handleCreateTable(w http.ResponseWriter, r *http.Request) error 
 	}
 	request := codec.NewRequest(r, shapeChecker)
 	in := CreateTableInput{
-		Prefix:                   codec.Required[string](request.Path("prefix")),
-		Namespace:                codec.Required[string](request.Path("namespace")),
-		XIcebergAccessDelegation: codec.OptionalList[DataAccess](request.Header("X-Iceberg-Access-Delegation")),
-		Body:                     codec.Body[CreateTableRequest](request, "CreateTableRequest"),
+		Prefix:                   request.Path("prefix").Required[string](),
+		Namespace:                request.Path("namespace").Required[string](),
+		XIcebergAccessDelegation: request.Header("X-Iceberg-Access-Delegation").OptionalList[DataAccess](),
+		Body:                     request.Body[CreateTableRequest]("CreateTableRequest"),
 		Splitter:                 request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
@@ -228,10 +228,10 @@ func (api *API) handleListFunctions(w http.ResponseWriter, r *http.Request) erro
 	}
 	request := codec.NewRequest(r, shapeChecker)
 	in := ListFunctionsInput{
-		Prefix:    codec.Required[string](request.Path("prefix")),
-		Namespace: codec.Required[string](request.Path("namespace")),
-		PageSize:  codec.Optional[int64](request.Query("pageSize").Check("=integer minimum 1")),
-		PageToken: codec.Optional[string](request.Query("pageToken")),
+		Prefix:    request.Path("prefix").Required[string](),
+		Namespace: request.Path("namespace").Required[string](),
+		PageSize:  request.Query("pageSize").Check("=integer minimum 1").Optional[int64](),
+		PageToken: request.Query("pageToken").Optional[string](),
 		Splitter:  request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
@@ -251,9 +251,9 @@ func (api *API) handleLoadFunction(w http.ResponseWriter, r *http.Request) error
 	}
 	request := codec.NewRequest(r, shapeChecker)
 	in := LoadFunctionInput{
-		Prefix:    codec.Required[string](request.Path("prefix")),
-		Namespace: codec.Required[string](request.Path("namespace")),
-		Function:  codec.Required[string](request.Path("function")),
+		Prefix:    request.Path("prefix").Required[string](),
+		Namespace: request.Path("namespace").Required[string](),
+		Function:  request.Path("function").Required[string](),
 		Splitter:  request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
@@ -273,11 +273,11 @@ func (api *API) handlePlanTableScan(w http.ResponseWriter, r *http.Request) erro
 	}
 	request := codec.NewRequest(r, shapeChecker)
 	in := PlanTableScanInput{
-		Prefix:                   codec.Required[string](request.Path("prefix")),
-		Namespace:                codec.Required[string](request.Path("namespace")),
-		Table:                    codec.Required[string](request.Path("table")),
-		XIcebergAccessDelegation: codec.OptionalList[DataAccess](request.Header("X-Iceberg-Access-Delegation")),
-		Body:                     codec.OptionalBody[PlanTableScanRequest](request, "PlanTableScanRequest"),
+		Prefix:                   request.Path("prefix").Required[string](),
+		Namespace:                request.Path("namespace").Required[string](),
+		Table:                    request.Path("table").Required[string](),
+		XIcebergAccessDelegation: request.Header("X-Iceberg-Access-Delegation").OptionalList[DataAccess](),
+		Body:                     request.OptionalBody[PlanTableScanRequest]("PlanTableScanRequest"),
 		Splitter:                 request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
@@ -298,11 +298,11 @@ func (api *API) handleFetchPlanningResult(w http.ResponseWriter, r *http.Request
 	}
 	request := codec.NewRequest(r, shapeChecker)
 	in := FetchPlanningResultInput{
-		Prefix:                   codec.Required[string](request.Path("prefix")),
-		Namespace:                codec.Required[string](request.Path("namespace")),
-		Table:                    codec.Required[string](request.Path("table")),
-		PlanID:                   codec.Required[string](request.Path("plan-id")),
-		XIcebergAccessDelegation: codec.OptionalList[DataAccess](request.Header("X-Iceberg-Access-Delegation")),
+		Prefix:                   request.Path("prefix").Required[string](),
+		Namespace:                request.Path("namespace").Required[string](),
+		Table:                    request.Path("table").Required[string](),
+		PlanID:                   request.Path("plan-id").Required[string](),
+		XIcebergAccessDelegation: request.Header("X-Iceberg-Access-Delegation").OptionalList[DataAccess](),
 		Splitter:                 request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
@@ -323,11 +323,11 @@ func (api *API) handleCancelPlanning(w http.ResponseWriter, r *http.Request) err
 	}
 	request := codec.NewRequest(r, shapeChecker)
 	in := CancelPlanningInput{
-		Prefix:                   codec.Required[string](request.Path("prefix")),
-		Namespace:                codec.Required[string](request.Path("namespace")),
-		Table:                    codec.Required[string](request.Path("table")),
-		PlanID:                   codec.Required[string](request.Path("plan-id")),
-		XIcebergAccessDelegation: codec.OptionalList[DataAccess](request.Header("X-Iceberg-Access-Delegation")),
+		Prefix:                   request.Path("prefix").Required[string](),
+		Namespace:                request.Path("namespace").Required[string](),
+		Table:                    request.Path("table").Required[string](),
+		PlanID:                   request.Path("plan-id").Required[string](),
+		XIcebergAccessDelegation: request.Header("X-Iceberg-Access-Delegation").OptionalList[DataAccess](),
 		Splitter:                 request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
@@ -346,10 +346,10 @@ func (api *API) handleFetchScanTasks(w http.ResponseWriter, r *http.Request) err
 	}
 	request := codec.NewRequest(r, shapeChecker)
 	in := FetchScanTasksInput{
-		Prefix:    codec.Required[string](request.Path("prefix")),
-		Namespace: codec.Required[string](request.Path("namespace")),
-		Table:     codec.Required[string](request.Path("table")),
-		Body:      codec.OptionalBody[FetchScanTasksRequest](request, "FetchScanTasksRequest"),
+		Prefix:    request.Path("prefix").Required[string](),
+		Namespace: request.Path("namespace").Required[string](),
+		Table:     request.Path("table").Required[string](),
+		Body:      request.OptionalBody[FetchScanTasksRequest]("FetchScanTasksRequest"),
 		Splitter:  request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
@@ -369,10 +369,10 @@ func (api *API) handleRegisterTable(w http.ResponseWriter, r *http.Request) erro
 	}
 	request := codec.NewRequest(r, shapeChecker)
 	in := RegisterTableInput{
-		Prefix:                   codec.Required[string](request.Path("prefix")),
-		Namespace:                codec.Required[string](request.Path("namespace")),
-		XIcebergAccessDelegation: codec.OptionalList[DataAccess](request.Header("X-Iceberg-Access-Delegation")),
-		Body:                     codec.Body[RegisterTableRequest](request, "RegisterTableRequest"),
+		Prefix:                   request.Path("prefix").Required[string](),
+		Namespace:                request.Path("namespace").Required[string](),
+		XIcebergAccessDelegation: request.Header("X-Iceberg-Access-Delegation").OptionalList[DataAccess](),
+		Body:                     request.Body[RegisterTableRequest]("RegisterTableRequest"),
 		Splitter:                 request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
@@ -392,13 +392,13 @@ func (api *API) handleLoadTable(w http.ResponseWriter, r *http.Request) error {
 	}
 	request := codec.NewRequest(r, shapeChecker)
 	in := LoadTableInput{
-		Prefix:                   codec.Required[string](request.Path("prefix")),
-		Namespace:                codec.Required[string](request.Path("namespace")),
-		Table:                    codec.Required[string](request.Path("table")),
-		ReferencedBy:             codec.Optional[string](request.Query("referenced-by")),
-		Snapshots:                codec.Optional[LoadTableSnapshots](request.Query("snapshots").Check("/paths/~1v1~1{prefix}~1namespaces~1{namespace}~1tables~1{table}/get/parameters/2/schema")),
-		IfNoneMatch:              codec.Optional[string](request.Header("If-None-Match")),
-		XIcebergAccessDelegation: codec.OptionalList[DataAccess](request.Header("X-Iceberg-Access-Delegation")),
+		Prefix:                   request.Path("prefix").Required[string](),
+		Namespace:                request.Path("namespace").Required[string](),
+		Table:                    request.Path("table").Required[string](),
+		ReferencedBy:             request.Query("referenced-by").Optional[string](),
+		Snapshots:                request.Query("snapshots").Check("/paths/~1v1~1{prefix}~1namespaces~1{namespace}~1tables~1{table}/get/parameters/2/schema").Optional[LoadTableSnapshots](),
+		IfNoneMatch:              request.Header("If-None-Match").Optional[string](),
+		XIcebergAccessDelegation: request.Header("X-Iceberg-Access-Delegation").OptionalList[DataAccess](),
 		Splitter:                 request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
@@ -418,10 +418,10 @@ func (api *API) handleUpdateTable(w http.ResponseWriter, r *http.Request) error 
 	}
 	request := codec.NewRequest(r, shapeChecker)
 	in := UpdateTableInput{
-		Prefix:    codec.Required[string](request.Path("prefix")),
-		Namespace: codec.Required[string](request.Path("namespace")),
-		Table:     codec.Required[string](request.Path("table")),
-		Body:      codec.Body[CommitTableRequest](request, "CommitTableRequest"),
+		Prefix:    request.Path("prefix").Required[string](),
+		Namespace: request.Path("namespace").Required[string](),
+		Table:     request.Path("table").Required[string](),
+		Body:      request.Body[CommitTableRequest]("CommitTableRequest"),
 		Splitter:  request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
@@ -441,10 +441,10 @@ func (api *API) handleDropTable(w http.ResponseWriter, r *http.Request) error {
 	}
 	request := codec.NewRequest(r, shapeChecker)
 	in := DropTableInput{
-		Prefix:         codec.Required[string](request.Path("prefix")),
-		Namespace:      codec.Required[string](request.Path("namespace")),
-		Table:          codec.Required[string](request.Path("table")),
-		PurgeRequested: codec.Optional[bool](request.Query("purgeRequested")),
+		Prefix:         request.Path("prefix").Required[string](),
+		Namespace:      request.Path("namespace").Required[string](),
+		Table:          request.Path("table").Required[string](),
+		PurgeRequested: request.Query("purgeRequested").Optional[bool](),
 		Splitter:       request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
@@ -463,9 +463,9 @@ func (api *API) handleTableExists(w http.ResponseWriter, r *http.Request) error 
 	}
 	request := codec.NewRequest(r, shapeChecker)
 	in := TableExistsInput{
-		Prefix:    codec.Required[string](request.Path("prefix")),
-		Namespace: codec.Required[string](request.Path("namespace")),
-		Table:     codec.Required[string](request.Path("table")),
+		Prefix:    request.Path("prefix").Required[string](),
+		Namespace: request.Path("namespace").Required[string](),
+		Table:     request.Path("table").Required[string](),
 		Splitter:  request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
@@ -484,9 +484,9 @@ func (api *API) handleUnregisterTable(w http.ResponseWriter, r *http.Request) er
 	}
 	request := codec.NewRequest(r, shapeChecker)
 	in := UnregisterTableInput{
-		Prefix:    codec.Required[string](request.Path("prefix")),
-		Namespace: codec.Required[string](request.Path("namespace")),
-		Table:     codec.Required[string](request.Path("table")),
+		Prefix:    request.Path("prefix").Required[string](),
+		Namespace: request.Path("namespace").Required[string](),
+		Table:     request.Path("table").Required[string](),
 		Splitter:  request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
@@ -506,11 +506,11 @@ func (api *API) handleLoadCredentials(w http.ResponseWriter, r *http.Request) er
 	}
 	request := codec.NewRequest(r, shapeChecker)
 	in := LoadCredentialsInput{
-		Prefix:       codec.Required[string](request.Path("prefix")),
-		Namespace:    codec.Required[string](request.Path("namespace")),
-		Table:        codec.Required[string](request.Path("table")),
-		PlanID:       codec.Optional[string](request.Query("planId")),
-		ReferencedBy: codec.Optional[string](request.Query("referenced-by")),
+		Prefix:       request.Path("prefix").Required[string](),
+		Namespace:    request.Path("namespace").Required[string](),
+		Table:        request.Path("table").Required[string](),
+		PlanID:       request.Query("planId").Optional[string](),
+		ReferencedBy: request.Query("referenced-by").Optional[string](),
 		Splitter:     request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
@@ -530,10 +530,10 @@ func (api *API) handleSignRequest(w http.ResponseWriter, r *http.Request) error 
 	}
 	request := codec.NewRequest(r, shapeChecker)
 	in := SignRequestInput{
-		Prefix:    codec.Required[string](request.Path("prefix")),
-		Namespace: codec.Required[string](request.Path("namespace")),
-		Table:     codec.Required[string](request.Path("table")),
-		Body:      codec.Body[RemoteSignRequest](request, "RemoteSignRequest"),
+		Prefix:    request.Path("prefix").Required[string](),
+		Namespace: request.Path("namespace").Required[string](),
+		Table:     request.Path("table").Required[string](),
+		Body:      request.Body[RemoteSignRequest]("RemoteSignRequest"),
 		Splitter:  request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
@@ -553,8 +553,8 @@ func (api *API) handleRenameTable(w http.ResponseWriter, r *http.Request) error 
 	}
 	request := codec.NewRequest(r, shapeChecker)
 	in := RenameTableInput{
-		Prefix: codec.Required[string](request.Path("prefix")),
-		Body:   codec.Body[RenameTableRequest](request, "RenameTableRequest"),
+		Prefix: request.Path("prefix").Required[string](),
+		Body:   request.Body[RenameTableRequest]("RenameTableRequest"),
 	}
 	if err := request.Err(); err != nil {
 		return err
@@ -572,10 +572,10 @@ func (api *API) handleReportMetrics(w http.ResponseWriter, r *http.Request) erro
 	}
 	request := codec.NewRequest(r, shapeChecker)
 	in := ReportMetricsInput{
-		Prefix:    codec.Required[string](request.Path("prefix")),
-		Namespace: codec.Required[string](request.Path("namespace")),
-		Table:     codec.Required[string](request.Path("table")),
-		Body:      codec.Body[ReportMetricsRequest](request, "ReportMetricsRequest"),
+		Prefix:    request.Path("prefix").Required[string](),
+		Namespace: request.Path("namespace").Required[string](),
+		Table:     request.Path("table").Required[string](),
+		Body:      request.Body[ReportMetricsRequest]("ReportMetricsRequest"),
 		Splitter:  request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
@@ -594,8 +594,8 @@ func (api *API) handleCommitTransaction(w http.ResponseWriter, r *http.Request) 
 	}
 	request := codec.NewRequest(r, shapeChecker)
 	in := CommitTransactionInput{
-		Prefix: codec.Required[string](request.Path("prefix")),
-		Body:   codec.Body[CommitTransactionRequest](request, "CommitTransactionRequest"),
+		Prefix: request.Path("prefix").Required[string](),
+		Body:   request.Body[CommitTransactionRequest]("CommitTransactionRequest"),
 	}
 	if err := request.Err(); err != nil {
 		return err
@@ -613,10 +613,10 @@ func (api *API) handleListViews(w http.ResponseWriter, r *http.Request) error {
 	}
 	request := codec.NewRequest(r, shapeChecker)
 	in := ListViewsInput{
-		Prefix:    codec.Required[string](request.Path("prefix")),
-		Namespace: codec.Required[string](request.Path("namespace")),
-		PageSize:  codec.Optional[int64](request.Query("pageSize").Check("=integer minimum 1")),
-		PageToken: codec.Optional[string](request.Query("pageToken")),
+		Prefix:    request.Path("prefix").Required[string](),
+		Namespace: request.Path("namespace").Required[string](),
+		PageSize:  request.Query("pageSize").Check("=integer minimum 1").Optional[int64](),
+		PageToken: request.Query("pageToken").Optional[string](),
 		Splitter:  request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
@@ -636,9 +636,9 @@ func (api *API) handleCreateView(w http.ResponseWriter, r *http.Request) error {
 	}
 	request := codec.NewRequest(r, shapeChecker)
 	in := CreateViewInput{
-		Prefix:    codec.Required[string](request.Path("prefix")),
-		Namespace: codec.Required[string](request.Path("namespace")),
-		Body:      codec.Body[CreateViewRequest](request, "CreateViewRequest"),
+		Prefix:    request.Path("prefix").Required[string](),
+		Namespace: request.Path("namespace").Required[string](),
+		Body:      request.Body[CreateViewRequest]("CreateViewRequest"),
 		Splitter:  request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
@@ -658,10 +658,10 @@ func (api *API) handleLoadView(w http.ResponseWriter, r *http.Request) error {
 	}
 	request := codec.NewRequest(r, shapeChecker)
 	in := LoadViewInput{
-		Prefix:       codec.Required[string](request.Path("prefix")),
-		Namespace:    codec.Required[string](request.Path("namespace")),
-		View:         codec.Required[string](request.Path("view")),
-		ReferencedBy: codec.Optional[string](request.Query("referenced-by")),
+		Prefix:       request.Path("prefix").Required[string](),
+		Namespace:    request.Path("namespace").Required[string](),
+		View:         request.Path("view").Required[string](),
+		ReferencedBy: request.Query("referenced-by").Optional[string](),
 		Splitter:     request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
@@ -681,10 +681,10 @@ func (api *API) handleReplaceView(w http.ResponseWriter, r *http.Request) error 
 	}
 	request := codec.NewRequest(r, shapeChecker)
 	in := ReplaceViewInput{
-		Prefix:    codec.Required[string](request.Path("prefix")),
-		Namespace: codec.Required[string](request.Path("namespace")),
-		View:      codec.Required[string](request.Path("view")),
-		Body:      codec.Body[CommitViewRequest](request, "CommitViewRequest"),
+		Prefix:    request.Path("prefix").Required[string](),
+		Namespace: request.Path("namespace").Required[string](),
+		View:      request.Path("view").Required[string](),
+		Body:      request.Body[CommitViewRequest]("CommitViewRequest"),
 		Splitter:  request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
@@ -704,9 +704,9 @@ func (api *API) handleDropView(w http.ResponseWriter, r *http.Request) error {
 	}
 	request := codec.NewRequest(r, shapeChecker)
 	in := DropViewInput{
-		Prefix:    codec.Required[string](request.Path("prefix")),
-		Namespace: codec.Required[string](request.Path("namespace")),
-		View:      codec.Required[string](request.Path("view")),
+		Prefix:    request.Path("prefix").Required[string](),
+		Namespace: request.Path("namespace").Required[string](),
+		View:      request.Path("view").Required[string](),
 		Splitter:  request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
@@ -725,9 +725,9 @@ func (api *API) handleViewExists(w http.ResponseWriter, r *http.Request) error {
 	}
 	request := codec.NewRequest(r, shapeChecker)
 	in := ViewExistsInput{
-		Prefix:    codec.Required[string](request.Path("prefix")),
-		Namespace: codec.Required[string](request.Path("namespace")),
-		View:      codec.Required[string](request.Path("view")),
+		Prefix:    request.Path("prefix").Required[string](),
+		Namespace: request.Path("namespace").Required[string](),
+		View:      request.Path("view").Required[string](),
 		Splitter:  request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
@@ -746,8 +746,8 @@ func (api *API) handleRenameView(w http.ResponseWriter, r *http.Request) error {
 	}
 	request := codec.NewRequest(r, shapeChecker)
 	in := RenameViewInput{
-		Prefix: codec.Required[string](request.Path("prefix")),
-		Body:   codec.Body[RenameTableRequest](request, "RenameTableRequest"),
+		Prefix: request.Path("prefix").Required[string](),
+		Body:   request.Body[RenameTableRequest]("RenameTableRequest"),
 	}
 	if err := request.Err(); err != nil {
 		return err
@@ -765,9 +765,9 @@ func (api *API) handleRegisterView(w http.ResponseWriter, r *http.Request) error
 	}
 	request := codec.NewRequest(r, shapeChecker)
 	in := RegisterViewInput{
-		Prefix:    codec.Required[string](request.Path("prefix")),
-		Namespace: codec.Required[string](request.Path("namespace")),
-		Body:      codec.Body[RegisterViewRequest](request, "RegisterViewRequest"),
+		Prefix:    request.Path("prefix").Required[string](),
+		Namespace: request.Path("namespace").Required[string](),
+		Body:      request.Body[RegisterViewRequest]("RegisterViewRequest"),
 		Splitter:  request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {

@@ -2907,6 +2907,12 @@ func (t *Action) FromMaskAlphanum(value MaskAlphanum) error {
 	return codec.From(&t.union, value, "action", "mask-alphanum")
 }
 
+// WithMaskAlphanum returns a copy that holds value. An error surfaces when it is used.
+func (t Action) WithMaskAlphanum(value MaskAlphanum) Action {
+	codec.KeepError(&t.union, t.FromMaskAlphanum(value))
+	return t
+}
+
 // AsMaskToFixedValue returns the union's MaskToFixedValue variant, or an error if it holds another.
 func (t Action) AsMaskToFixedValue() (value MaskToFixedValue, err error) {
 	return codec.As[MaskToFixedValue](t.union,
@@ -2916,6 +2922,12 @@ func (t Action) AsMaskToFixedValue() (value MaskToFixedValue, err error) {
 // FromMaskToFixedValue sets the union to value, with the discriminator "mask-to-fixed-value".
 func (t *Action) FromMaskToFixedValue(value MaskToFixedValue) error {
 	return codec.From(&t.union, value, "action", "mask-to-fixed-value")
+}
+
+// WithMaskToFixedValue returns a copy that holds value. An error surfaces when it is used.
+func (t Action) WithMaskToFixedValue(value MaskToFixedValue) Action {
+	codec.KeepError(&t.union, t.FromMaskToFixedValue(value))
+	return t
 }
 
 // AsReplaceWithNull returns the union's ReplaceWithNull variant, or an error if it holds another.
@@ -2929,6 +2941,12 @@ func (t *Action) FromReplaceWithNull(value ReplaceWithNull) error {
 	return codec.From(&t.union, value, "action", "replace-with-null")
 }
 
+// WithReplaceWithNull returns a copy that holds value. An error surfaces when it is used.
+func (t Action) WithReplaceWithNull(value ReplaceWithNull) Action {
+	codec.KeepError(&t.union, t.FromReplaceWithNull(value))
+	return t
+}
+
 // AsShowFirst4 returns the union's ShowFirst4 variant, or an error if it holds another.
 func (t Action) AsShowFirst4() (value ShowFirst4, err error) {
 	return codec.As[ShowFirst4](t.union,
@@ -2938,6 +2956,12 @@ func (t Action) AsShowFirst4() (value ShowFirst4, err error) {
 // FromShowFirst4 sets the union to value, with the discriminator "show-first-4".
 func (t *Action) FromShowFirst4(value ShowFirst4) error {
 	return codec.From(&t.union, value, "action", "show-first-4")
+}
+
+// WithShowFirst4 returns a copy that holds value. An error surfaces when it is used.
+func (t Action) WithShowFirst4(value ShowFirst4) Action {
+	codec.KeepError(&t.union, t.FromShowFirst4(value))
+	return t
 }
 
 // AsShowLast4 returns the union's ShowLast4 variant, or an error if it holds another.
@@ -2951,6 +2975,12 @@ func (t *Action) FromShowLast4(value ShowLast4) error {
 	return codec.From(&t.union, value, "action", "show-last-4")
 }
 
+// WithShowLast4 returns a copy that holds value. An error surfaces when it is used.
+func (t Action) WithShowLast4(value ShowLast4) Action {
+	codec.KeepError(&t.union, t.FromShowLast4(value))
+	return t
+}
+
 // AsTruncateToYear returns the union's TruncateToYear variant, or an error if it holds another.
 func (t Action) AsTruncateToYear() (value TruncateToYear, err error) {
 	return codec.As[TruncateToYear](t.union,
@@ -2960,6 +2990,12 @@ func (t Action) AsTruncateToYear() (value TruncateToYear, err error) {
 // FromTruncateToYear sets the union to value, with the discriminator "truncate-to-year".
 func (t *Action) FromTruncateToYear(value TruncateToYear) error {
 	return codec.From(&t.union, value, "action", "truncate-to-year")
+}
+
+// WithTruncateToYear returns a copy that holds value. An error surfaces when it is used.
+func (t Action) WithTruncateToYear(value TruncateToYear) Action {
+	codec.KeepError(&t.union, t.FromTruncateToYear(value))
+	return t
 }
 
 // AsTruncateToMonth returns the union's TruncateToMonth variant, or an error if it holds another.
@@ -2973,6 +3009,12 @@ func (t *Action) FromTruncateToMonth(value TruncateToMonth) error {
 	return codec.From(&t.union, value, "action", "truncate-to-month")
 }
 
+// WithTruncateToMonth returns a copy that holds value. An error surfaces when it is used.
+func (t Action) WithTruncateToMonth(value TruncateToMonth) Action {
+	codec.KeepError(&t.union, t.FromTruncateToMonth(value))
+	return t
+}
+
 // AsSha256Global returns the union's Sha256Global variant, or an error if it holds another.
 func (t Action) AsSha256Global() (value Sha256Global, err error) {
 	return codec.As[Sha256Global](t.union,
@@ -2984,6 +3026,12 @@ func (t *Action) FromSha256Global(value Sha256Global) error {
 	return codec.From(&t.union, value, "action", "sha-256-global")
 }
 
+// WithSha256Global returns a copy that holds value. An error surfaces when it is used.
+func (t Action) WithSha256Global(value Sha256Global) Action {
+	codec.KeepError(&t.union, t.FromSha256Global(value))
+	return t
+}
+
 // AsSha256QueryLocal returns the union's Sha256QueryLocal variant, or an error if it holds another.
 func (t Action) AsSha256QueryLocal() (value Sha256QueryLocal, err error) {
 	return codec.As[Sha256QueryLocal](t.union,
@@ -2993,6 +3041,12 @@ func (t Action) AsSha256QueryLocal() (value Sha256QueryLocal, err error) {
 // FromSha256QueryLocal sets the union to value, with the discriminator "sha-256-query-local".
 func (t *Action) FromSha256QueryLocal(value Sha256QueryLocal) error {
 	return codec.From(&t.union, value, "action", "sha-256-query-local")
+}
+
+// WithSha256QueryLocal returns a copy that holds value. An error surfaces when it is used.
+func (t Action) WithSha256QueryLocal(value Sha256QueryLocal) Action {
+	codec.KeepError(&t.union, t.FromSha256QueryLocal(value))
+	return t
 }
 
 // Discriminator returns the "action" property, which identifies the union's variant.
@@ -3138,7 +3192,7 @@ func (f ActionFuncs) VisitSha256QueryLocal(value Sha256QueryLocal) error {
 }
 
 // MarshalJSON implements json.Marshaler.
-func (t Action) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
+func (t Action) MarshalJSON() ([]byte, error) { return codec.MarshalUnion(t.union) }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *Action) UnmarshalJSON(text []byte) error {
@@ -3158,6 +3212,12 @@ func (t *ApplyFunction) FromApplyFunctionString(value ApplyFunctionString) error
 	return codec.From(&t.union, value, "")
 }
 
+// WithApplyFunctionString returns a copy that holds value. An error surfaces when it is used.
+func (t ApplyFunction) WithApplyFunctionString(value ApplyFunctionString) ApplyFunction {
+	codec.KeepError(&t.union, t.FromApplyFunctionString(value))
+	return t
+}
+
 // AsCatalogObjectIdentifier returns the union's CatalogObjectIdentifier variant, or an error if it
 // holds another.
 func (t ApplyFunction) AsCatalogObjectIdentifier() (value CatalogObjectIdentifier, err error) {
@@ -3170,6 +3230,12 @@ func (t *ApplyFunction) FromCatalogObjectIdentifier(value CatalogObjectIdentifie
 	return codec.From(&t.union, value, "")
 }
 
+// WithCatalogObjectIdentifier returns a copy that holds value. An error surfaces when it is used.
+func (t ApplyFunction) WithCatalogObjectIdentifier(value CatalogObjectIdentifier) ApplyFunction {
+	codec.KeepError(&t.union, t.FromCatalogObjectIdentifier(value))
+	return t
+}
+
 // AsApplyFunctionObject returns the union's ApplyFunctionObject variant, or an error if it holds
 // another.
 func (t ApplyFunction) AsApplyFunctionObject() (value ApplyFunctionObject, err error) {
@@ -3180,6 +3246,12 @@ func (t ApplyFunction) AsApplyFunctionObject() (value ApplyFunctionObject, err e
 // FromApplyFunctionObject sets the union to value.
 func (t *ApplyFunction) FromApplyFunctionObject(value ApplyFunctionObject) error {
 	return codec.From(&t.union, value, "")
+}
+
+// WithApplyFunctionObject returns a copy that holds value. An error surfaces when it is used.
+func (t ApplyFunction) WithApplyFunctionObject(value ApplyFunctionObject) ApplyFunction {
+	codec.KeepError(&t.union, t.FromApplyFunctionObject(value))
+	return t
 }
 
 // ApplyFunctionVisitor has a method for each variant of ApplyFunction. If a spec update adds a
@@ -3234,7 +3306,7 @@ func (f ApplyFunctionFuncs) VisitApplyFunctionObject(value ApplyFunctionObject) 
 }
 
 // MarshalJSON implements json.Marshaler.
-func (t ApplyFunction) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
+func (t ApplyFunction) MarshalJSON() ([]byte, error) { return codec.MarshalUnion(t.union) }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *ApplyFunction) UnmarshalJSON(text []byte) error {
@@ -3254,6 +3326,12 @@ func (t *DeleteFile) FromPositionDeleteFile(value PositionDeleteFile) error {
 	return codec.From(&t.union, value, "content", "position-deletes")
 }
 
+// WithPositionDeleteFile returns a copy that holds value. An error surfaces when it is used.
+func (t DeleteFile) WithPositionDeleteFile(value PositionDeleteFile) DeleteFile {
+	codec.KeepError(&t.union, t.FromPositionDeleteFile(value))
+	return t
+}
+
 // AsEqualityDeleteFile returns the union's EqualityDeleteFile variant, or an error if it holds
 // another.
 func (t DeleteFile) AsEqualityDeleteFile() (value EqualityDeleteFile, err error) {
@@ -3264,6 +3342,12 @@ func (t DeleteFile) AsEqualityDeleteFile() (value EqualityDeleteFile, err error)
 // FromEqualityDeleteFile sets the union to value, with the discriminator "equality-deletes".
 func (t *DeleteFile) FromEqualityDeleteFile(value EqualityDeleteFile) error {
 	return codec.From(&t.union, value, "content", "equality-deletes")
+}
+
+// WithEqualityDeleteFile returns a copy that holds value. An error surfaces when it is used.
+func (t DeleteFile) WithEqualityDeleteFile(value EqualityDeleteFile) DeleteFile {
+	codec.KeepError(&t.union, t.FromEqualityDeleteFile(value))
+	return t
 }
 
 // Discriminator returns the "content" property, which identifies the union's variant.
@@ -3332,7 +3416,7 @@ func (f DeleteFileFuncs) VisitEqualityDeleteFile(value EqualityDeleteFile) error
 }
 
 // MarshalJSON implements json.Marshaler.
-func (t DeleteFile) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
+func (t DeleteFile) MarshalJSON() ([]byte, error) { return codec.MarshalUnion(t.union) }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *DeleteFile) UnmarshalJSON(text []byte) error {
@@ -3352,6 +3436,12 @@ func (t *FetchPlanningResult) FromCompletedPlanningResult(value CompletedPlannin
 	return codec.From(&t.union, value, "status", "completed")
 }
 
+// WithCompletedPlanningResult returns a copy that holds value. An error surfaces when it is used.
+func (t FetchPlanningResult) WithCompletedPlanningResult(value CompletedPlanningResult) FetchPlanningResult {
+	codec.KeepError(&t.union, t.FromCompletedPlanningResult(value))
+	return t
+}
+
 // AsFailedPlanningResult returns the union's FailedPlanningResult variant, or an error if it holds
 // another.
 func (t FetchPlanningResult) AsFailedPlanningResult() (value FailedPlanningResult, err error) {
@@ -3362,6 +3452,12 @@ func (t FetchPlanningResult) AsFailedPlanningResult() (value FailedPlanningResul
 // FromFailedPlanningResult sets the union to value, with the discriminator "failed".
 func (t *FetchPlanningResult) FromFailedPlanningResult(value FailedPlanningResult) error {
 	return codec.From(&t.union, value, "status", "failed")
+}
+
+// WithFailedPlanningResult returns a copy that holds value. An error surfaces when it is used.
+func (t FetchPlanningResult) WithFailedPlanningResult(value FailedPlanningResult) FetchPlanningResult {
+	codec.KeepError(&t.union, t.FromFailedPlanningResult(value))
+	return t
 }
 
 // AsEmptyPlanningResult returns the union's EmptyPlanningResult variant, or an error if it holds
@@ -3375,6 +3471,12 @@ func (t FetchPlanningResult) AsEmptyPlanningResult() (value EmptyPlanningResult,
 // has its own.
 func (t *FetchPlanningResult) FromEmptyPlanningResult(value EmptyPlanningResult) error {
 	return codec.From(&t.union, value, "status", "submitted", "cancelled")
+}
+
+// WithEmptyPlanningResult returns a copy that holds value. An error surfaces when it is used.
+func (t FetchPlanningResult) WithEmptyPlanningResult(value EmptyPlanningResult) FetchPlanningResult {
+	codec.KeepError(&t.union, t.FromEmptyPlanningResult(value))
+	return t
 }
 
 // Discriminator returns the "status" property, which identifies the union's variant.
@@ -3459,7 +3561,7 @@ func (f FetchPlanningResultFuncs) VisitEmptyPlanningResult(value EmptyPlanningRe
 }
 
 // MarshalJSON implements json.Marshaler.
-func (t FetchPlanningResult) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
+func (t FetchPlanningResult) MarshalJSON() ([]byte, error) { return codec.MarshalUnion(t.union) }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *FetchPlanningResult) UnmarshalJSON(text []byte) error {
@@ -3487,6 +3589,12 @@ func (t *FunctionArgument) FromValueExpression(value ValueExpression) error {
 	return codec.From(&t.union, value, "")
 }
 
+// WithValueExpression returns a copy that holds value. An error surfaces when it is used.
+func (t FunctionArgument) WithValueExpression(value ValueExpression) FunctionArgument {
+	codec.KeepError(&t.union, t.FromValueExpression(value))
+	return t
+}
+
 // AsPredicate returns the union's Predicate variant, or an error if it holds another.
 func (t FunctionArgument) AsPredicate() (value Predicate, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of FunctionArgument", 1); err != nil {
@@ -3506,6 +3614,12 @@ func (t FunctionArgument) AsPredicate() (value Predicate, err error) {
 // FromPredicate sets the union to value.
 func (t *FunctionArgument) FromPredicate(value Predicate) error {
 	return codec.From(&t.union, value, "")
+}
+
+// WithPredicate returns a copy that holds value. An error surfaces when it is used.
+func (t FunctionArgument) WithPredicate(value Predicate) FunctionArgument {
+	codec.KeepError(&t.union, t.FromPredicate(value))
+	return t
 }
 
 // FunctionArgumentVisitor has a method for each variant of FunctionArgument. If a spec update adds
@@ -3557,7 +3671,7 @@ func (f FunctionArgumentFuncs) VisitPredicate(value Predicate) error {
 }
 
 // MarshalJSON implements json.Marshaler.
-func (t FunctionArgument) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
+func (t FunctionArgument) MarshalJSON() ([]byte, error) { return codec.MarshalUnion(t.union) }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *FunctionArgument) UnmarshalJSON(text []byte) error {
@@ -3577,6 +3691,12 @@ func (t *FunctionDataType) FromFunctionDataTypeString(value FunctionDataTypeStri
 	return codec.From(&t.union, value, "")
 }
 
+// WithFunctionDataTypeString returns a copy that holds value. An error surfaces when it is used.
+func (t FunctionDataType) WithFunctionDataTypeString(value FunctionDataTypeString) FunctionDataType {
+	codec.KeepError(&t.union, t.FromFunctionDataTypeString(value))
+	return t
+}
+
 // AsFunctionListType returns the union's FunctionListType variant, or an error if it holds another.
 func (t FunctionDataType) AsFunctionListType() (value FunctionListType, err error) {
 	return codec.As[FunctionListType](t.union,
@@ -3586,6 +3706,12 @@ func (t FunctionDataType) AsFunctionListType() (value FunctionListType, err erro
 // FromFunctionListType sets the union to value, with the discriminator "list".
 func (t *FunctionDataType) FromFunctionListType(value FunctionListType) error {
 	return codec.From(&t.union, value, "type", "list")
+}
+
+// WithFunctionListType returns a copy that holds value. An error surfaces when it is used.
+func (t FunctionDataType) WithFunctionListType(value FunctionListType) FunctionDataType {
+	codec.KeepError(&t.union, t.FromFunctionListType(value))
+	return t
 }
 
 // AsFunctionMapType returns the union's FunctionMapType variant, or an error if it holds another.
@@ -3599,6 +3725,12 @@ func (t *FunctionDataType) FromFunctionMapType(value FunctionMapType) error {
 	return codec.From(&t.union, value, "type", "map")
 }
 
+// WithFunctionMapType returns a copy that holds value. An error surfaces when it is used.
+func (t FunctionDataType) WithFunctionMapType(value FunctionMapType) FunctionDataType {
+	codec.KeepError(&t.union, t.FromFunctionMapType(value))
+	return t
+}
+
 // AsFunctionStructType returns the union's FunctionStructType variant, or an error if it holds
 // another.
 func (t FunctionDataType) AsFunctionStructType() (value FunctionStructType, err error) {
@@ -3609,6 +3741,12 @@ func (t FunctionDataType) AsFunctionStructType() (value FunctionStructType, err 
 // FromFunctionStructType sets the union to value, with the discriminator "struct".
 func (t *FunctionDataType) FromFunctionStructType(value FunctionStructType) error {
 	return codec.From(&t.union, value, "type", "struct")
+}
+
+// WithFunctionStructType returns a copy that holds value. An error surfaces when it is used.
+func (t FunctionDataType) WithFunctionStructType(value FunctionStructType) FunctionDataType {
+	codec.KeepError(&t.union, t.FromFunctionStructType(value))
+	return t
 }
 
 // FunctionDataTypeVisitor has a method for each variant of FunctionDataType. If a spec update adds
@@ -3674,7 +3812,7 @@ func (f FunctionDataTypeFuncs) VisitFunctionStructType(value FunctionStructType)
 }
 
 // MarshalJSON implements json.Marshaler.
-func (t FunctionDataType) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
+func (t FunctionDataType) MarshalJSON() ([]byte, error) { return codec.MarshalUnion(t.union) }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *FunctionDataType) UnmarshalJSON(text []byte) error {
@@ -3692,6 +3830,12 @@ func (t FunctionRepresentation) AsFunctionSQLRepresentation() (value FunctionSQL
 // FromFunctionSQLRepresentation sets the union to value, with the discriminator "sql".
 func (t *FunctionRepresentation) FromFunctionSQLRepresentation(value FunctionSQLRepresentation) error {
 	return codec.From(&t.union, value, "type", "sql")
+}
+
+// WithFunctionSQLRepresentation returns a copy that holds value. An error surfaces when it is used.
+func (t FunctionRepresentation) WithFunctionSQLRepresentation(value FunctionSQLRepresentation) FunctionRepresentation {
+	codec.KeepError(&t.union, t.FromFunctionSQLRepresentation(value))
+	return t
 }
 
 // FunctionRepresentationVisitor has a method for each variant of FunctionRepresentation. If a spec
@@ -3727,7 +3871,7 @@ func (f FunctionRepresentationFuncs) VisitFunctionSQLRepresentation(value Functi
 }
 
 // MarshalJSON implements json.Marshaler.
-func (t FunctionRepresentation) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
+func (t FunctionRepresentation) MarshalJSON() ([]byte, error) { return codec.MarshalUnion(t.union) }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *FunctionRepresentation) UnmarshalJSON(text []byte) error {
@@ -3750,6 +3894,12 @@ func (t *Literal) FromPrimitiveTypeValue(value PrimitiveTypeValue) error {
 	return codec.From(&t.union, value, "")
 }
 
+// WithPrimitiveTypeValue returns a copy that holds value. An error surfaces when it is used.
+func (t Literal) WithPrimitiveTypeValue(value PrimitiveTypeValue) Literal {
+	codec.KeepError(&t.union, t.FromPrimitiveTypeValue(value))
+	return t
+}
+
 // AsLiteralObject returns the union's LiteralObject variant, or an error if it holds another.
 func (t Literal) AsLiteralObject() (value LiteralObject, err error) {
 	return codec.As[LiteralObject](t.union,
@@ -3759,6 +3909,12 @@ func (t Literal) AsLiteralObject() (value LiteralObject, err error) {
 // FromLiteralObject sets the union to value, with the discriminator "literal".
 func (t *Literal) FromLiteralObject(value LiteralObject) error {
 	return codec.From(&t.union, value, "type", "literal")
+}
+
+// WithLiteralObject returns a copy that holds value. An error surfaces when it is used.
+func (t Literal) WithLiteralObject(value LiteralObject) Literal {
+	codec.KeepError(&t.union, t.FromLiteralObject(value))
+	return t
 }
 
 // LiteralVisitor has a method for each variant of Literal. If a spec update adds a variant, the
@@ -3803,7 +3959,7 @@ func (f LiteralFuncs) VisitLiteralObject(value LiteralObject) error {
 }
 
 // MarshalJSON implements json.Marshaler.
-func (t Literal) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
+func (t Literal) MarshalJSON() ([]byte, error) { return codec.MarshalUnion(t.union) }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *Literal) UnmarshalJSON(text []byte) error {
@@ -3822,6 +3978,12 @@ func (t *Literals) FromLiteralsList(value LiteralsList) error {
 	return codec.From(&t.union, value, "")
 }
 
+// WithLiteralsList returns a copy that holds value. An error surfaces when it is used.
+func (t Literals) WithLiteralsList(value LiteralsList) Literals {
+	codec.KeepError(&t.union, t.FromLiteralsList(value))
+	return t
+}
+
 // AsLiteralsObject returns the union's LiteralsObject variant, or an error if it holds another.
 func (t Literals) AsLiteralsObject() (value LiteralsObject, err error) {
 	return codec.As[LiteralsObject](t.union,
@@ -3831,6 +3993,12 @@ func (t Literals) AsLiteralsObject() (value LiteralsObject, err error) {
 // FromLiteralsObject sets the union to value, with the discriminator "literals".
 func (t *Literals) FromLiteralsObject(value LiteralsObject) error {
 	return codec.From(&t.union, value, "type", "literals")
+}
+
+// WithLiteralsObject returns a copy that holds value. An error surfaces when it is used.
+func (t Literals) WithLiteralsObject(value LiteralsObject) Literals {
+	codec.KeepError(&t.union, t.FromLiteralsObject(value))
+	return t
 }
 
 // LiteralsVisitor has a method for each variant of Literals. If a spec update adds a variant, the
@@ -3875,7 +4043,7 @@ func (f LiteralsFuncs) VisitLiteralsObject(value LiteralsObject) error {
 }
 
 // MarshalJSON implements json.Marshaler.
-func (t Literals) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
+func (t Literals) MarshalJSON() ([]byte, error) { return codec.MarshalUnion(t.union) }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *Literals) UnmarshalJSON(text []byte) error {
@@ -3897,6 +4065,12 @@ func (t *MetricResult) FromCounterResult(value CounterResult) error {
 	return codec.From(&t.union, value, "")
 }
 
+// WithCounterResult returns a copy that holds value. An error surfaces when it is used.
+func (t MetricResult) WithCounterResult(value CounterResult) MetricResult {
+	codec.KeepError(&t.union, t.FromCounterResult(value))
+	return t
+}
+
 // AsTimerResult returns the union's TimerResult variant, or an error if it holds another.
 func (t MetricResult) AsTimerResult() (value TimerResult, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of MetricResult", 1); err != nil {
@@ -3909,6 +4083,12 @@ func (t MetricResult) AsTimerResult() (value TimerResult, err error) {
 // FromTimerResult sets the union to value.
 func (t *MetricResult) FromTimerResult(value TimerResult) error {
 	return codec.From(&t.union, value, "")
+}
+
+// WithTimerResult returns a copy that holds value. An error surfaces when it is used.
+func (t MetricResult) WithTimerResult(value TimerResult) MetricResult {
+	codec.KeepError(&t.union, t.FromTimerResult(value))
+	return t
 }
 
 // MetricResultVisitor has a method for each variant of MetricResult. If a spec update adds a
@@ -3959,7 +4139,7 @@ func (f MetricResultFuncs) VisitTimerResult(value TimerResult) error {
 }
 
 // MarshalJSON implements json.Marshaler.
-func (t MetricResult) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
+func (t MetricResult) MarshalJSON() ([]byte, error) { return codec.MarshalUnion(t.union) }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *MetricResult) UnmarshalJSON(text []byte) error {
@@ -3980,6 +4160,13 @@ func (t *OAuthTokenRequest) FromOAuthClientCredentialsRequest(value OAuthClientC
 	return codec.From(&t.union, value, "grant_type", "client_credentials")
 }
 
+// WithOAuthClientCredentialsRequest returns a copy that holds value. An error surfaces when it is
+// used.
+func (t OAuthTokenRequest) WithOAuthClientCredentialsRequest(value OAuthClientCredentialsRequest) OAuthTokenRequest {
+	codec.KeepError(&t.union, t.FromOAuthClientCredentialsRequest(value))
+	return t
+}
+
 // AsOAuthTokenExchangeRequest returns the union's OAuthTokenExchangeRequest variant, or an error if
 // it holds another.
 func (t OAuthTokenRequest) AsOAuthTokenExchangeRequest() (value OAuthTokenExchangeRequest, err error) {
@@ -3991,6 +4178,12 @@ func (t OAuthTokenRequest) AsOAuthTokenExchangeRequest() (value OAuthTokenExchan
 // "urn:ietf:params:oauth:grant-type:token-exchange".
 func (t *OAuthTokenRequest) FromOAuthTokenExchangeRequest(value OAuthTokenExchangeRequest) error {
 	return codec.From(&t.union, value, "grant_type", "urn:ietf:params:oauth:grant-type:token-exchange")
+}
+
+// WithOAuthTokenExchangeRequest returns a copy that holds value. An error surfaces when it is used.
+func (t OAuthTokenRequest) WithOAuthTokenExchangeRequest(value OAuthTokenExchangeRequest) OAuthTokenRequest {
+	codec.KeepError(&t.union, t.FromOAuthTokenExchangeRequest(value))
+	return t
 }
 
 // OAuthTokenRequestVisitor has a method for each variant of OAuthTokenRequest. If a spec update
@@ -4036,7 +4229,7 @@ func (f OAuthTokenRequestFuncs) VisitOAuthTokenExchangeRequest(value OAuthTokenE
 }
 
 // MarshalJSON implements json.Marshaler.
-func (t OAuthTokenRequest) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
+func (t OAuthTokenRequest) MarshalJSON() ([]byte, error) { return codec.MarshalUnion(t.union) }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *OAuthTokenRequest) UnmarshalJSON(text []byte) error {
@@ -4056,6 +4249,13 @@ func (t *PlanTableScanResult) FromCompletedPlanningWithIDResult(value CompletedP
 	return codec.From(&t.union, value, "status", "completed")
 }
 
+// WithCompletedPlanningWithIDResult returns a copy that holds value. An error surfaces when it is
+// used.
+func (t PlanTableScanResult) WithCompletedPlanningWithIDResult(value CompletedPlanningWithIDResult) PlanTableScanResult {
+	codec.KeepError(&t.union, t.FromCompletedPlanningWithIDResult(value))
+	return t
+}
+
 // AsFailedPlanningResult returns the union's FailedPlanningResult variant, or an error if it holds
 // another.
 func (t PlanTableScanResult) AsFailedPlanningResult() (value FailedPlanningResult, err error) {
@@ -4066,6 +4266,12 @@ func (t PlanTableScanResult) AsFailedPlanningResult() (value FailedPlanningResul
 // FromFailedPlanningResult sets the union to value, with the discriminator "failed".
 func (t *PlanTableScanResult) FromFailedPlanningResult(value FailedPlanningResult) error {
 	return codec.From(&t.union, value, "status", "failed")
+}
+
+// WithFailedPlanningResult returns a copy that holds value. An error surfaces when it is used.
+func (t PlanTableScanResult) WithFailedPlanningResult(value FailedPlanningResult) PlanTableScanResult {
+	codec.KeepError(&t.union, t.FromFailedPlanningResult(value))
+	return t
 }
 
 // AsAsyncPlanningResult returns the union's AsyncPlanningResult variant, or an error if it holds
@@ -4080,6 +4286,12 @@ func (t *PlanTableScanResult) FromAsyncPlanningResult(value AsyncPlanningResult)
 	return codec.From(&t.union, value, "status", "submitted")
 }
 
+// WithAsyncPlanningResult returns a copy that holds value. An error surfaces when it is used.
+func (t PlanTableScanResult) WithAsyncPlanningResult(value AsyncPlanningResult) PlanTableScanResult {
+	codec.KeepError(&t.union, t.FromAsyncPlanningResult(value))
+	return t
+}
+
 // AsEmptyPlanningResult returns the union's EmptyPlanningResult variant, or an error if it holds
 // another.
 func (t PlanTableScanResult) AsEmptyPlanningResult() (value EmptyPlanningResult, err error) {
@@ -4090,6 +4302,12 @@ func (t PlanTableScanResult) AsEmptyPlanningResult() (value EmptyPlanningResult,
 // FromEmptyPlanningResult sets the union to value, with the discriminator "cancelled".
 func (t *PlanTableScanResult) FromEmptyPlanningResult(value EmptyPlanningResult) error {
 	return codec.From(&t.union, value, "status", "cancelled")
+}
+
+// WithEmptyPlanningResult returns a copy that holds value. An error surfaces when it is used.
+func (t PlanTableScanResult) WithEmptyPlanningResult(value EmptyPlanningResult) PlanTableScanResult {
+	codec.KeepError(&t.union, t.FromEmptyPlanningResult(value))
+	return t
 }
 
 // Discriminator returns the "status" property, which identifies the union's variant.
@@ -4181,7 +4399,7 @@ func (f PlanTableScanResultFuncs) VisitEmptyPlanningResult(value EmptyPlanningRe
 }
 
 // MarshalJSON implements json.Marshaler.
-func (t PlanTableScanResult) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
+func (t PlanTableScanResult) MarshalJSON() ([]byte, error) { return codec.MarshalUnion(t.union) }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *PlanTableScanResult) UnmarshalJSON(text []byte) error {
@@ -4200,6 +4418,12 @@ func (t *Predicate) FromPredicateBoolean(value PredicateBoolean) error {
 	return codec.From(&t.union, value, "")
 }
 
+// WithPredicateBoolean returns a copy that holds value. An error surfaces when it is used.
+func (t Predicate) WithPredicateBoolean(value PredicateBoolean) Predicate {
+	codec.KeepError(&t.union, t.FromPredicateBoolean(value))
+	return t
+}
+
 // AsTrueExpression returns the union's TrueExpression variant, or an error if it holds another.
 func (t Predicate) AsTrueExpression() (value TrueExpression, err error) {
 	return codec.As[TrueExpression](t.union,
@@ -4209,6 +4433,12 @@ func (t Predicate) AsTrueExpression() (value TrueExpression, err error) {
 // FromTrueExpression sets the union to value, with the discriminator "true".
 func (t *Predicate) FromTrueExpression(value TrueExpression) error {
 	return codec.From(&t.union, value, "type", "true")
+}
+
+// WithTrueExpression returns a copy that holds value. An error surfaces when it is used.
+func (t Predicate) WithTrueExpression(value TrueExpression) Predicate {
+	codec.KeepError(&t.union, t.FromTrueExpression(value))
+	return t
 }
 
 // AsFalseExpression returns the union's FalseExpression variant, or an error if it holds another.
@@ -4222,6 +4452,12 @@ func (t *Predicate) FromFalseExpression(value FalseExpression) error {
 	return codec.From(&t.union, value, "type", "false")
 }
 
+// WithFalseExpression returns a copy that holds value. An error surfaces when it is used.
+func (t Predicate) WithFalseExpression(value FalseExpression) Predicate {
+	codec.KeepError(&t.union, t.FromFalseExpression(value))
+	return t
+}
+
 // AsAndOrPredicate returns the union's AndOrPredicate variant, or an error if it holds another.
 func (t Predicate) AsAndOrPredicate() (value AndOrPredicate, err error) {
 	return codec.As[AndOrPredicate](t.union,
@@ -4231,6 +4467,12 @@ func (t Predicate) AsAndOrPredicate() (value AndOrPredicate, err error) {
 // FromAndOrPredicate sets the union to value.
 func (t *Predicate) FromAndOrPredicate(value AndOrPredicate) error {
 	return codec.From(&t.union, value, "")
+}
+
+// WithAndOrPredicate returns a copy that holds value. An error surfaces when it is used.
+func (t Predicate) WithAndOrPredicate(value AndOrPredicate) Predicate {
+	codec.KeepError(&t.union, t.FromAndOrPredicate(value))
+	return t
 }
 
 // AsNotPredicate returns the union's NotPredicate variant, or an error if it holds another.
@@ -4244,6 +4486,12 @@ func (t *Predicate) FromNotPredicate(value NotPredicate) error {
 	return codec.From(&t.union, value, "type", "not")
 }
 
+// WithNotPredicate returns a copy that holds value. An error surfaces when it is used.
+func (t Predicate) WithNotPredicate(value NotPredicate) Predicate {
+	codec.KeepError(&t.union, t.FromNotPredicate(value))
+	return t
+}
+
 // AsUnaryPredicate returns the union's UnaryPredicate variant, or an error if it holds another.
 func (t Predicate) AsUnaryPredicate() (value UnaryPredicate, err error) {
 	return codec.As[UnaryPredicate](t.union,
@@ -4253,6 +4501,12 @@ func (t Predicate) AsUnaryPredicate() (value UnaryPredicate, err error) {
 // FromUnaryPredicate sets the union to value.
 func (t *Predicate) FromUnaryPredicate(value UnaryPredicate) error {
 	return codec.From(&t.union, value, "")
+}
+
+// WithUnaryPredicate returns a copy that holds value. An error surfaces when it is used.
+func (t Predicate) WithUnaryPredicate(value UnaryPredicate) Predicate {
+	codec.KeepError(&t.union, t.FromUnaryPredicate(value))
+	return t
 }
 
 // AsComparisonPredicate returns the union's ComparisonPredicate variant, or an error if it holds
@@ -4267,6 +4521,12 @@ func (t *Predicate) FromComparisonPredicate(value ComparisonPredicate) error {
 	return codec.From(&t.union, value, "")
 }
 
+// WithComparisonPredicate returns a copy that holds value. An error surfaces when it is used.
+func (t Predicate) WithComparisonPredicate(value ComparisonPredicate) Predicate {
+	codec.KeepError(&t.union, t.FromComparisonPredicate(value))
+	return t
+}
+
 // AsSetPredicate returns the union's SetPredicate variant, or an error if it holds another.
 func (t Predicate) AsSetPredicate() (value SetPredicate, err error) {
 	return codec.As[SetPredicate](t.union,
@@ -4276,6 +4536,12 @@ func (t Predicate) AsSetPredicate() (value SetPredicate, err error) {
 // FromSetPredicate sets the union to value.
 func (t *Predicate) FromSetPredicate(value SetPredicate) error {
 	return codec.From(&t.union, value, "")
+}
+
+// WithSetPredicate returns a copy that holds value. An error surfaces when it is used.
+func (t Predicate) WithSetPredicate(value SetPredicate) Predicate {
+	codec.KeepError(&t.union, t.FromSetPredicate(value))
+	return t
 }
 
 // PredicateVisitor has a method for each variant of Predicate. If a spec update adds a variant, the
@@ -4380,7 +4646,7 @@ func (f PredicateFuncs) VisitSetPredicate(value SetPredicate) error {
 }
 
 // MarshalJSON implements json.Marshaler.
-func (t Predicate) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
+func (t Predicate) MarshalJSON() ([]byte, error) { return codec.MarshalUnion(t.union) }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *Predicate) UnmarshalJSON(text []byte) error {
@@ -4399,6 +4665,12 @@ func (t *PrimitiveTypeValue) FromBooleanTypeValue(value BooleanTypeValue) error 
 	return codec.From(&t.union, value, "")
 }
 
+// WithBooleanTypeValue returns a copy that holds value. An error surfaces when it is used.
+func (t PrimitiveTypeValue) WithBooleanTypeValue(value BooleanTypeValue) PrimitiveTypeValue {
+	codec.KeepError(&t.union, t.FromBooleanTypeValue(value))
+	return t
+}
+
 // AsIntegerTypeValue returns the union's IntegerTypeValue variant, or an error if it holds another.
 func (t PrimitiveTypeValue) AsIntegerTypeValue() (value IntegerTypeValue, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 0); err != nil {
@@ -4411,6 +4683,12 @@ func (t PrimitiveTypeValue) AsIntegerTypeValue() (value IntegerTypeValue, err er
 // FromIntegerTypeValue sets the union to value.
 func (t *PrimitiveTypeValue) FromIntegerTypeValue(value IntegerTypeValue) error {
 	return codec.From(&t.union, value, "")
+}
+
+// WithIntegerTypeValue returns a copy that holds value. An error surfaces when it is used.
+func (t PrimitiveTypeValue) WithIntegerTypeValue(value IntegerTypeValue) PrimitiveTypeValue {
+	codec.KeepError(&t.union, t.FromIntegerTypeValue(value))
+	return t
 }
 
 // AsLongTypeValue returns the union's LongTypeValue variant, or an error if it holds another.
@@ -4427,6 +4705,12 @@ func (t *PrimitiveTypeValue) FromLongTypeValue(value LongTypeValue) error {
 	return codec.From(&t.union, value, "")
 }
 
+// WithLongTypeValue returns a copy that holds value. An error surfaces when it is used.
+func (t PrimitiveTypeValue) WithLongTypeValue(value LongTypeValue) PrimitiveTypeValue {
+	codec.KeepError(&t.union, t.FromLongTypeValue(value))
+	return t
+}
+
 // AsFloatTypeValue returns the union's FloatTypeValue variant, or an error if it holds another.
 func (t PrimitiveTypeValue) AsFloatTypeValue() (value FloatTypeValue, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 2); err != nil {
@@ -4439,6 +4723,12 @@ func (t PrimitiveTypeValue) AsFloatTypeValue() (value FloatTypeValue, err error)
 // FromFloatTypeValue sets the union to value.
 func (t *PrimitiveTypeValue) FromFloatTypeValue(value FloatTypeValue) error {
 	return codec.From(&t.union, value, "")
+}
+
+// WithFloatTypeValue returns a copy that holds value. An error surfaces when it is used.
+func (t PrimitiveTypeValue) WithFloatTypeValue(value FloatTypeValue) PrimitiveTypeValue {
+	codec.KeepError(&t.union, t.FromFloatTypeValue(value))
+	return t
 }
 
 // AsDoubleTypeValue returns the union's DoubleTypeValue variant, or an error if it holds another.
@@ -4455,6 +4745,12 @@ func (t *PrimitiveTypeValue) FromDoubleTypeValue(value DoubleTypeValue) error {
 	return codec.From(&t.union, value, "")
 }
 
+// WithDoubleTypeValue returns a copy that holds value. An error surfaces when it is used.
+func (t PrimitiveTypeValue) WithDoubleTypeValue(value DoubleTypeValue) PrimitiveTypeValue {
+	codec.KeepError(&t.union, t.FromDoubleTypeValue(value))
+	return t
+}
+
 // AsDecimalTypeValue returns the union's DecimalTypeValue variant, or an error if it holds another.
 func (t PrimitiveTypeValue) AsDecimalTypeValue() (value DecimalTypeValue, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 4); err != nil {
@@ -4467,6 +4763,12 @@ func (t PrimitiveTypeValue) AsDecimalTypeValue() (value DecimalTypeValue, err er
 // FromDecimalTypeValue sets the union to value.
 func (t *PrimitiveTypeValue) FromDecimalTypeValue(value DecimalTypeValue) error {
 	return codec.From(&t.union, value, "")
+}
+
+// WithDecimalTypeValue returns a copy that holds value. An error surfaces when it is used.
+func (t PrimitiveTypeValue) WithDecimalTypeValue(value DecimalTypeValue) PrimitiveTypeValue {
+	codec.KeepError(&t.union, t.FromDecimalTypeValue(value))
+	return t
 }
 
 // AsStringTypeValue returns the union's StringTypeValue variant, or an error if it holds another.
@@ -4483,6 +4785,12 @@ func (t *PrimitiveTypeValue) FromStringTypeValue(value StringTypeValue) error {
 	return codec.From(&t.union, value, "")
 }
 
+// WithStringTypeValue returns a copy that holds value. An error surfaces when it is used.
+func (t PrimitiveTypeValue) WithStringTypeValue(value StringTypeValue) PrimitiveTypeValue {
+	codec.KeepError(&t.union, t.FromStringTypeValue(value))
+	return t
+}
+
 // AsUUIDTypeValue returns the union's UUIDTypeValue variant, or an error if it holds another.
 func (t PrimitiveTypeValue) AsUUIDTypeValue() (value UUIDTypeValue, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 6); err != nil {
@@ -4495,6 +4803,12 @@ func (t PrimitiveTypeValue) AsUUIDTypeValue() (value UUIDTypeValue, err error) {
 // FromUUIDTypeValue sets the union to value.
 func (t *PrimitiveTypeValue) FromUUIDTypeValue(value UUIDTypeValue) error {
 	return codec.From(&t.union, value, "")
+}
+
+// WithUUIDTypeValue returns a copy that holds value. An error surfaces when it is used.
+func (t PrimitiveTypeValue) WithUUIDTypeValue(value UUIDTypeValue) PrimitiveTypeValue {
+	codec.KeepError(&t.union, t.FromUUIDTypeValue(value))
+	return t
 }
 
 // AsDateTypeValue returns the union's DateTypeValue variant, or an error if it holds another.
@@ -4511,6 +4825,12 @@ func (t *PrimitiveTypeValue) FromDateTypeValue(value DateTypeValue) error {
 	return codec.From(&t.union, value, "")
 }
 
+// WithDateTypeValue returns a copy that holds value. An error surfaces when it is used.
+func (t PrimitiveTypeValue) WithDateTypeValue(value DateTypeValue) PrimitiveTypeValue {
+	codec.KeepError(&t.union, t.FromDateTypeValue(value))
+	return t
+}
+
 // AsTimeTypeValue returns the union's TimeTypeValue variant, or an error if it holds another.
 func (t PrimitiveTypeValue) AsTimeTypeValue() (value TimeTypeValue, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 8); err != nil {
@@ -4523,6 +4843,12 @@ func (t PrimitiveTypeValue) AsTimeTypeValue() (value TimeTypeValue, err error) {
 // FromTimeTypeValue sets the union to value.
 func (t *PrimitiveTypeValue) FromTimeTypeValue(value TimeTypeValue) error {
 	return codec.From(&t.union, value, "")
+}
+
+// WithTimeTypeValue returns a copy that holds value. An error surfaces when it is used.
+func (t PrimitiveTypeValue) WithTimeTypeValue(value TimeTypeValue) PrimitiveTypeValue {
+	codec.KeepError(&t.union, t.FromTimeTypeValue(value))
+	return t
 }
 
 // AsTimestampTypeValue returns the union's TimestampTypeValue variant, or an error if it holds
@@ -4540,6 +4866,12 @@ func (t *PrimitiveTypeValue) FromTimestampTypeValue(value TimestampTypeValue) er
 	return codec.From(&t.union, value, "")
 }
 
+// WithTimestampTypeValue returns a copy that holds value. An error surfaces when it is used.
+func (t PrimitiveTypeValue) WithTimestampTypeValue(value TimestampTypeValue) PrimitiveTypeValue {
+	codec.KeepError(&t.union, t.FromTimestampTypeValue(value))
+	return t
+}
+
 // AsTimestampTzTypeValue returns the union's TimestampTzTypeValue variant, or an error if it holds
 // another.
 func (t PrimitiveTypeValue) AsTimestampTzTypeValue() (value TimestampTzTypeValue, err error) {
@@ -4553,6 +4885,12 @@ func (t PrimitiveTypeValue) AsTimestampTzTypeValue() (value TimestampTzTypeValue
 // FromTimestampTzTypeValue sets the union to value.
 func (t *PrimitiveTypeValue) FromTimestampTzTypeValue(value TimestampTzTypeValue) error {
 	return codec.From(&t.union, value, "")
+}
+
+// WithTimestampTzTypeValue returns a copy that holds value. An error surfaces when it is used.
+func (t PrimitiveTypeValue) WithTimestampTzTypeValue(value TimestampTzTypeValue) PrimitiveTypeValue {
+	codec.KeepError(&t.union, t.FromTimestampTzTypeValue(value))
+	return t
 }
 
 // AsTimestampNanoTypeValue returns the union's TimestampNanoTypeValue variant, or an error if it
@@ -4570,6 +4908,12 @@ func (t *PrimitiveTypeValue) FromTimestampNanoTypeValue(value TimestampNanoTypeV
 	return codec.From(&t.union, value, "")
 }
 
+// WithTimestampNanoTypeValue returns a copy that holds value. An error surfaces when it is used.
+func (t PrimitiveTypeValue) WithTimestampNanoTypeValue(value TimestampNanoTypeValue) PrimitiveTypeValue {
+	codec.KeepError(&t.union, t.FromTimestampNanoTypeValue(value))
+	return t
+}
+
 // AsTimestampTzNanoTypeValue returns the union's TimestampTzNanoTypeValue variant, or an error if
 // it holds another.
 func (t PrimitiveTypeValue) AsTimestampTzNanoTypeValue() (value TimestampTzNanoTypeValue, err error) {
@@ -4583,6 +4927,12 @@ func (t PrimitiveTypeValue) AsTimestampTzNanoTypeValue() (value TimestampTzNanoT
 // FromTimestampTzNanoTypeValue sets the union to value.
 func (t *PrimitiveTypeValue) FromTimestampTzNanoTypeValue(value TimestampTzNanoTypeValue) error {
 	return codec.From(&t.union, value, "")
+}
+
+// WithTimestampTzNanoTypeValue returns a copy that holds value. An error surfaces when it is used.
+func (t PrimitiveTypeValue) WithTimestampTzNanoTypeValue(value TimestampTzNanoTypeValue) PrimitiveTypeValue {
+	codec.KeepError(&t.union, t.FromTimestampTzNanoTypeValue(value))
+	return t
 }
 
 // AsFixedTypeValue returns the union's FixedTypeValue variant, or an error if it holds another.
@@ -4599,6 +4949,12 @@ func (t *PrimitiveTypeValue) FromFixedTypeValue(value FixedTypeValue) error {
 	return codec.From(&t.union, value, "")
 }
 
+// WithFixedTypeValue returns a copy that holds value. An error surfaces when it is used.
+func (t PrimitiveTypeValue) WithFixedTypeValue(value FixedTypeValue) PrimitiveTypeValue {
+	codec.KeepError(&t.union, t.FromFixedTypeValue(value))
+	return t
+}
+
 // AsBinaryTypeValue returns the union's BinaryTypeValue variant, or an error if it holds another.
 func (t PrimitiveTypeValue) AsBinaryTypeValue() (value BinaryTypeValue, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of PrimitiveTypeValue", 14); err != nil {
@@ -4611,6 +4967,12 @@ func (t PrimitiveTypeValue) AsBinaryTypeValue() (value BinaryTypeValue, err erro
 // FromBinaryTypeValue sets the union to value.
 func (t *PrimitiveTypeValue) FromBinaryTypeValue(value BinaryTypeValue) error {
 	return codec.From(&t.union, value, "")
+}
+
+// WithBinaryTypeValue returns a copy that holds value. An error surfaces when it is used.
+func (t PrimitiveTypeValue) WithBinaryTypeValue(value BinaryTypeValue) PrimitiveTypeValue {
+	codec.KeepError(&t.union, t.FromBinaryTypeValue(value))
+	return t
 }
 
 // PrimitiveTypeValueVisitor has a method for each variant of PrimitiveTypeValue. If a spec update
@@ -4838,7 +5200,7 @@ func (f PrimitiveTypeValueFuncs) VisitBinaryTypeValue(value BinaryTypeValue) err
 }
 
 // MarshalJSON implements json.Marshaler.
-func (t PrimitiveTypeValue) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
+func (t PrimitiveTypeValue) MarshalJSON() ([]byte, error) { return codec.MarshalUnion(t.union) }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *PrimitiveTypeValue) UnmarshalJSON(text []byte) error {
@@ -4860,6 +5222,12 @@ func (t *Reference) FromIDReference(value IDReference) error {
 	return codec.From(&t.union, value, "type", "reference")
 }
 
+// WithIDReference returns a copy that holds value. An error surfaces when it is used.
+func (t Reference) WithIDReference(value IDReference) Reference {
+	codec.KeepError(&t.union, t.FromIDReference(value))
+	return t
+}
+
 // AsNamedReference returns the union's NamedReference variant, or an error if it holds another.
 func (t Reference) AsNamedReference() (value NamedReference, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of Reference", 1); err != nil {
@@ -4872,6 +5240,12 @@ func (t Reference) AsNamedReference() (value NamedReference, err error) {
 // FromNamedReference sets the union to value, with the discriminator "reference".
 func (t *Reference) FromNamedReference(value NamedReference) error {
 	return codec.From(&t.union, value, "type", "reference")
+}
+
+// WithNamedReference returns a copy that holds value. An error surfaces when it is used.
+func (t Reference) WithNamedReference(value NamedReference) Reference {
+	codec.KeepError(&t.union, t.FromNamedReference(value))
+	return t
 }
 
 // ReferenceVisitor has a method for each variant of Reference. If a spec update adds a variant, the
@@ -4922,7 +5296,7 @@ func (f ReferenceFuncs) VisitNamedReference(value NamedReference) error {
 }
 
 // MarshalJSON implements json.Marshaler.
-func (t Reference) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
+func (t Reference) MarshalJSON() ([]byte, error) { return codec.MarshalUnion(t.union) }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *Reference) UnmarshalJSON(text []byte) error {
@@ -4951,6 +5325,12 @@ func (t *ReportMetricsRequest) FromScanReport(value ScanReport) error {
 	return codec.FromWithFields(t, &t.union, value, "")
 }
 
+// WithScanReport returns a copy that holds value. An error surfaces when it is used.
+func (t ReportMetricsRequest) WithScanReport(value ScanReport) ReportMetricsRequest {
+	codec.KeepError(&t.union, t.FromScanReport(value))
+	return t
+}
+
 // AsCommitReport returns the union's CommitReport variant, or an error if it holds another.
 func (t ReportMetricsRequest) AsCommitReport() (value CommitReport, err error) {
 	if t.union, err = codec.WithChangedFields(t.union, &t); err != nil {
@@ -4970,6 +5350,12 @@ func (t ReportMetricsRequest) asCommitReport() (value CommitReport, err error) {
 // FromCommitReport sets the union to value.
 func (t *ReportMetricsRequest) FromCommitReport(value CommitReport) error {
 	return codec.FromWithFields(t, &t.union, value, "")
+}
+
+// WithCommitReport returns a copy that holds value. An error surfaces when it is used.
+func (t ReportMetricsRequest) WithCommitReport(value CommitReport) ReportMetricsRequest {
+	codec.KeepError(&t.union, t.FromCommitReport(value))
+	return t
 }
 
 // ReportMetricsRequestVisitor has a method for each variant of ReportMetricsRequest. If a spec
@@ -5046,6 +5432,12 @@ func (t *TableRequirement) FromAssertCreate(value AssertCreate) error {
 	return codec.From(&t.union, value, "type", "assert-create")
 }
 
+// WithAssertCreate returns a copy that holds value. An error surfaces when it is used.
+func (t TableRequirement) WithAssertCreate(value AssertCreate) TableRequirement {
+	codec.KeepError(&t.union, t.FromAssertCreate(value))
+	return t
+}
+
 // AsAssertTableUUID returns the union's AssertTableUUID variant, or an error if it holds another.
 func (t TableRequirement) AsAssertTableUUID() (value AssertTableUUID, err error) {
 	return codec.As[AssertTableUUID](t.union,
@@ -5055,6 +5447,12 @@ func (t TableRequirement) AsAssertTableUUID() (value AssertTableUUID, err error)
 // FromAssertTableUUID sets the union to value, with the discriminator "assert-table-uuid".
 func (t *TableRequirement) FromAssertTableUUID(value AssertTableUUID) error {
 	return codec.From(&t.union, value, "type", "assert-table-uuid")
+}
+
+// WithAssertTableUUID returns a copy that holds value. An error surfaces when it is used.
+func (t TableRequirement) WithAssertTableUUID(value AssertTableUUID) TableRequirement {
+	codec.KeepError(&t.union, t.FromAssertTableUUID(value))
+	return t
 }
 
 // AsAssertRefSnapshotID returns the union's AssertRefSnapshotID variant, or an error if it holds
@@ -5067,6 +5465,12 @@ func (t TableRequirement) AsAssertRefSnapshotID() (value AssertRefSnapshotID, er
 // FromAssertRefSnapshotID sets the union to value, with the discriminator "assert-ref-snapshot-id".
 func (t *TableRequirement) FromAssertRefSnapshotID(value AssertRefSnapshotID) error {
 	return codec.From(&t.union, value, "type", "assert-ref-snapshot-id")
+}
+
+// WithAssertRefSnapshotID returns a copy that holds value. An error surfaces when it is used.
+func (t TableRequirement) WithAssertRefSnapshotID(value AssertRefSnapshotID) TableRequirement {
+	codec.KeepError(&t.union, t.FromAssertRefSnapshotID(value))
+	return t
 }
 
 // AsAssertLastAssignedFieldID returns the union's AssertLastAssignedFieldID variant, or an error if
@@ -5082,6 +5486,12 @@ func (t *TableRequirement) FromAssertLastAssignedFieldID(value AssertLastAssigne
 	return codec.From(&t.union, value, "type", "assert-last-assigned-field-id")
 }
 
+// WithAssertLastAssignedFieldID returns a copy that holds value. An error surfaces when it is used.
+func (t TableRequirement) WithAssertLastAssignedFieldID(value AssertLastAssignedFieldID) TableRequirement {
+	codec.KeepError(&t.union, t.FromAssertLastAssignedFieldID(value))
+	return t
+}
+
 // AsAssertCurrentSchemaID returns the union's AssertCurrentSchemaID variant, or an error if it
 // holds another.
 func (t TableRequirement) AsAssertCurrentSchemaID() (value AssertCurrentSchemaID, err error) {
@@ -5093,6 +5503,12 @@ func (t TableRequirement) AsAssertCurrentSchemaID() (value AssertCurrentSchemaID
 // "assert-current-schema-id".
 func (t *TableRequirement) FromAssertCurrentSchemaID(value AssertCurrentSchemaID) error {
 	return codec.From(&t.union, value, "type", "assert-current-schema-id")
+}
+
+// WithAssertCurrentSchemaID returns a copy that holds value. An error surfaces when it is used.
+func (t TableRequirement) WithAssertCurrentSchemaID(value AssertCurrentSchemaID) TableRequirement {
+	codec.KeepError(&t.union, t.FromAssertCurrentSchemaID(value))
+	return t
 }
 
 // AsAssertLastAssignedPartitionID returns the union's AssertLastAssignedPartitionID variant, or an
@@ -5108,6 +5524,13 @@ func (t *TableRequirement) FromAssertLastAssignedPartitionID(value AssertLastAss
 	return codec.From(&t.union, value, "type", "assert-last-assigned-partition-id")
 }
 
+// WithAssertLastAssignedPartitionID returns a copy that holds value. An error surfaces when it is
+// used.
+func (t TableRequirement) WithAssertLastAssignedPartitionID(value AssertLastAssignedPartitionID) TableRequirement {
+	codec.KeepError(&t.union, t.FromAssertLastAssignedPartitionID(value))
+	return t
+}
+
 // AsAssertDefaultSpecID returns the union's AssertDefaultSpecID variant, or an error if it holds
 // another.
 func (t TableRequirement) AsAssertDefaultSpecID() (value AssertDefaultSpecID, err error) {
@@ -5118,6 +5541,12 @@ func (t TableRequirement) AsAssertDefaultSpecID() (value AssertDefaultSpecID, er
 // FromAssertDefaultSpecID sets the union to value, with the discriminator "assert-default-spec-id".
 func (t *TableRequirement) FromAssertDefaultSpecID(value AssertDefaultSpecID) error {
 	return codec.From(&t.union, value, "type", "assert-default-spec-id")
+}
+
+// WithAssertDefaultSpecID returns a copy that holds value. An error surfaces when it is used.
+func (t TableRequirement) WithAssertDefaultSpecID(value AssertDefaultSpecID) TableRequirement {
+	codec.KeepError(&t.union, t.FromAssertDefaultSpecID(value))
+	return t
 }
 
 // AsAssertDefaultSortOrderID returns the union's AssertDefaultSortOrderID variant, or an error if
@@ -5131,6 +5560,12 @@ func (t TableRequirement) AsAssertDefaultSortOrderID() (value AssertDefaultSortO
 // "assert-default-sort-order-id".
 func (t *TableRequirement) FromAssertDefaultSortOrderID(value AssertDefaultSortOrderID) error {
 	return codec.From(&t.union, value, "type", "assert-default-sort-order-id")
+}
+
+// WithAssertDefaultSortOrderID returns a copy that holds value. An error surfaces when it is used.
+func (t TableRequirement) WithAssertDefaultSortOrderID(value AssertDefaultSortOrderID) TableRequirement {
+	codec.KeepError(&t.union, t.FromAssertDefaultSortOrderID(value))
+	return t
 }
 
 // Discriminator returns the "type" property, which identifies the union's variant.
@@ -5266,7 +5701,7 @@ func (f TableRequirementFuncs) VisitAssertDefaultSortOrderID(value AssertDefault
 }
 
 // MarshalJSON implements json.Marshaler.
-func (t TableRequirement) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
+func (t TableRequirement) MarshalJSON() ([]byte, error) { return codec.MarshalUnion(t.union) }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *TableRequirement) UnmarshalJSON(text []byte) error {
@@ -5285,6 +5720,12 @@ func (t *TableUpdate) FromAssignUUIDUpdate(value AssignUUIDUpdate) error {
 	return codec.From(&t.union, value, "action", "assign-uuid")
 }
 
+// WithAssignUUIDUpdate returns a copy that holds value. An error surfaces when it is used.
+func (t TableUpdate) WithAssignUUIDUpdate(value AssignUUIDUpdate) TableUpdate {
+	codec.KeepError(&t.union, t.FromAssignUUIDUpdate(value))
+	return t
+}
+
 // AsUpgradeFormatVersionUpdate returns the union's UpgradeFormatVersionUpdate variant, or an error
 // if it holds another.
 func (t TableUpdate) AsUpgradeFormatVersionUpdate() (value UpgradeFormatVersionUpdate, err error) {
@@ -5298,6 +5739,13 @@ func (t *TableUpdate) FromUpgradeFormatVersionUpdate(value UpgradeFormatVersionU
 	return codec.From(&t.union, value, "action", "upgrade-format-version")
 }
 
+// WithUpgradeFormatVersionUpdate returns a copy that holds value. An error surfaces when it is
+// used.
+func (t TableUpdate) WithUpgradeFormatVersionUpdate(value UpgradeFormatVersionUpdate) TableUpdate {
+	codec.KeepError(&t.union, t.FromUpgradeFormatVersionUpdate(value))
+	return t
+}
+
 // AsAddSchemaUpdate returns the union's AddSchemaUpdate variant, or an error if it holds another.
 func (t TableUpdate) AsAddSchemaUpdate() (value AddSchemaUpdate, err error) {
 	return codec.As[AddSchemaUpdate](t.union,
@@ -5307,6 +5755,12 @@ func (t TableUpdate) AsAddSchemaUpdate() (value AddSchemaUpdate, err error) {
 // FromAddSchemaUpdate sets the union to value, with the discriminator "add-schema".
 func (t *TableUpdate) FromAddSchemaUpdate(value AddSchemaUpdate) error {
 	return codec.From(&t.union, value, "action", "add-schema")
+}
+
+// WithAddSchemaUpdate returns a copy that holds value. An error surfaces when it is used.
+func (t TableUpdate) WithAddSchemaUpdate(value AddSchemaUpdate) TableUpdate {
+	codec.KeepError(&t.union, t.FromAddSchemaUpdate(value))
+	return t
 }
 
 // AsSetCurrentSchemaUpdate returns the union's SetCurrentSchemaUpdate variant, or an error if it
@@ -5321,6 +5775,12 @@ func (t *TableUpdate) FromSetCurrentSchemaUpdate(value SetCurrentSchemaUpdate) e
 	return codec.From(&t.union, value, "action", "set-current-schema")
 }
 
+// WithSetCurrentSchemaUpdate returns a copy that holds value. An error surfaces when it is used.
+func (t TableUpdate) WithSetCurrentSchemaUpdate(value SetCurrentSchemaUpdate) TableUpdate {
+	codec.KeepError(&t.union, t.FromSetCurrentSchemaUpdate(value))
+	return t
+}
+
 // AsAddPartitionSpecUpdate returns the union's AddPartitionSpecUpdate variant, or an error if it
 // holds another.
 func (t TableUpdate) AsAddPartitionSpecUpdate() (value AddPartitionSpecUpdate, err error) {
@@ -5331,6 +5791,12 @@ func (t TableUpdate) AsAddPartitionSpecUpdate() (value AddPartitionSpecUpdate, e
 // FromAddPartitionSpecUpdate sets the union to value, with the discriminator "add-spec".
 func (t *TableUpdate) FromAddPartitionSpecUpdate(value AddPartitionSpecUpdate) error {
 	return codec.From(&t.union, value, "action", "add-spec")
+}
+
+// WithAddPartitionSpecUpdate returns a copy that holds value. An error surfaces when it is used.
+func (t TableUpdate) WithAddPartitionSpecUpdate(value AddPartitionSpecUpdate) TableUpdate {
+	codec.KeepError(&t.union, t.FromAddPartitionSpecUpdate(value))
+	return t
 }
 
 // AsSetDefaultSpecUpdate returns the union's SetDefaultSpecUpdate variant, or an error if it holds
@@ -5345,6 +5811,12 @@ func (t *TableUpdate) FromSetDefaultSpecUpdate(value SetDefaultSpecUpdate) error
 	return codec.From(&t.union, value, "action", "set-default-spec")
 }
 
+// WithSetDefaultSpecUpdate returns a copy that holds value. An error surfaces when it is used.
+func (t TableUpdate) WithSetDefaultSpecUpdate(value SetDefaultSpecUpdate) TableUpdate {
+	codec.KeepError(&t.union, t.FromSetDefaultSpecUpdate(value))
+	return t
+}
+
 // AsAddSortOrderUpdate returns the union's AddSortOrderUpdate variant, or an error if it holds
 // another.
 func (t TableUpdate) AsAddSortOrderUpdate() (value AddSortOrderUpdate, err error) {
@@ -5355,6 +5827,12 @@ func (t TableUpdate) AsAddSortOrderUpdate() (value AddSortOrderUpdate, err error
 // FromAddSortOrderUpdate sets the union to value, with the discriminator "add-sort-order".
 func (t *TableUpdate) FromAddSortOrderUpdate(value AddSortOrderUpdate) error {
 	return codec.From(&t.union, value, "action", "add-sort-order")
+}
+
+// WithAddSortOrderUpdate returns a copy that holds value. An error surfaces when it is used.
+func (t TableUpdate) WithAddSortOrderUpdate(value AddSortOrderUpdate) TableUpdate {
+	codec.KeepError(&t.union, t.FromAddSortOrderUpdate(value))
+	return t
 }
 
 // AsSetDefaultSortOrderUpdate returns the union's SetDefaultSortOrderUpdate variant, or an error if
@@ -5370,6 +5848,12 @@ func (t *TableUpdate) FromSetDefaultSortOrderUpdate(value SetDefaultSortOrderUpd
 	return codec.From(&t.union, value, "action", "set-default-sort-order")
 }
 
+// WithSetDefaultSortOrderUpdate returns a copy that holds value. An error surfaces when it is used.
+func (t TableUpdate) WithSetDefaultSortOrderUpdate(value SetDefaultSortOrderUpdate) TableUpdate {
+	codec.KeepError(&t.union, t.FromSetDefaultSortOrderUpdate(value))
+	return t
+}
+
 // AsAddSnapshotUpdate returns the union's AddSnapshotUpdate variant, or an error if it holds
 // another.
 func (t TableUpdate) AsAddSnapshotUpdate() (value AddSnapshotUpdate, err error) {
@@ -5380,6 +5864,12 @@ func (t TableUpdate) AsAddSnapshotUpdate() (value AddSnapshotUpdate, err error) 
 // FromAddSnapshotUpdate sets the union to value, with the discriminator "add-snapshot".
 func (t *TableUpdate) FromAddSnapshotUpdate(value AddSnapshotUpdate) error {
 	return codec.From(&t.union, value, "action", "add-snapshot")
+}
+
+// WithAddSnapshotUpdate returns a copy that holds value. An error surfaces when it is used.
+func (t TableUpdate) WithAddSnapshotUpdate(value AddSnapshotUpdate) TableUpdate {
+	codec.KeepError(&t.union, t.FromAddSnapshotUpdate(value))
+	return t
 }
 
 // AsSetSnapshotRefUpdate returns the union's SetSnapshotRefUpdate variant, or an error if it holds
@@ -5394,6 +5884,12 @@ func (t *TableUpdate) FromSetSnapshotRefUpdate(value SetSnapshotRefUpdate) error
 	return codec.From(&t.union, value, "action", "set-snapshot-ref")
 }
 
+// WithSetSnapshotRefUpdate returns a copy that holds value. An error surfaces when it is used.
+func (t TableUpdate) WithSetSnapshotRefUpdate(value SetSnapshotRefUpdate) TableUpdate {
+	codec.KeepError(&t.union, t.FromSetSnapshotRefUpdate(value))
+	return t
+}
+
 // AsRemoveSnapshotsUpdate returns the union's RemoveSnapshotsUpdate variant, or an error if it
 // holds another.
 func (t TableUpdate) AsRemoveSnapshotsUpdate() (value RemoveSnapshotsUpdate, err error) {
@@ -5404,6 +5900,12 @@ func (t TableUpdate) AsRemoveSnapshotsUpdate() (value RemoveSnapshotsUpdate, err
 // FromRemoveSnapshotsUpdate sets the union to value, with the discriminator "remove-snapshots".
 func (t *TableUpdate) FromRemoveSnapshotsUpdate(value RemoveSnapshotsUpdate) error {
 	return codec.From(&t.union, value, "action", "remove-snapshots")
+}
+
+// WithRemoveSnapshotsUpdate returns a copy that holds value. An error surfaces when it is used.
+func (t TableUpdate) WithRemoveSnapshotsUpdate(value RemoveSnapshotsUpdate) TableUpdate {
+	codec.KeepError(&t.union, t.FromRemoveSnapshotsUpdate(value))
+	return t
 }
 
 // AsRemoveSnapshotRefUpdate returns the union's RemoveSnapshotRefUpdate variant, or an error if it
@@ -5419,6 +5921,12 @@ func (t *TableUpdate) FromRemoveSnapshotRefUpdate(value RemoveSnapshotRefUpdate)
 	return codec.From(&t.union, value, "action", "remove-snapshot-ref")
 }
 
+// WithRemoveSnapshotRefUpdate returns a copy that holds value. An error surfaces when it is used.
+func (t TableUpdate) WithRemoveSnapshotRefUpdate(value RemoveSnapshotRefUpdate) TableUpdate {
+	codec.KeepError(&t.union, t.FromRemoveSnapshotRefUpdate(value))
+	return t
+}
+
 // AsSetLocationUpdate returns the union's SetLocationUpdate variant, or an error if it holds
 // another.
 func (t TableUpdate) AsSetLocationUpdate() (value SetLocationUpdate, err error) {
@@ -5429,6 +5937,12 @@ func (t TableUpdate) AsSetLocationUpdate() (value SetLocationUpdate, err error) 
 // FromSetLocationUpdate sets the union to value, with the discriminator "set-location".
 func (t *TableUpdate) FromSetLocationUpdate(value SetLocationUpdate) error {
 	return codec.From(&t.union, value, "action", "set-location")
+}
+
+// WithSetLocationUpdate returns a copy that holds value. An error surfaces when it is used.
+func (t TableUpdate) WithSetLocationUpdate(value SetLocationUpdate) TableUpdate {
+	codec.KeepError(&t.union, t.FromSetLocationUpdate(value))
+	return t
 }
 
 // AsSetPropertiesUpdate returns the union's SetPropertiesUpdate variant, or an error if it holds
@@ -5443,6 +5957,12 @@ func (t *TableUpdate) FromSetPropertiesUpdate(value SetPropertiesUpdate) error {
 	return codec.From(&t.union, value, "action", "set-properties")
 }
 
+// WithSetPropertiesUpdate returns a copy that holds value. An error surfaces when it is used.
+func (t TableUpdate) WithSetPropertiesUpdate(value SetPropertiesUpdate) TableUpdate {
+	codec.KeepError(&t.union, t.FromSetPropertiesUpdate(value))
+	return t
+}
+
 // AsRemovePropertiesUpdate returns the union's RemovePropertiesUpdate variant, or an error if it
 // holds another.
 func (t TableUpdate) AsRemovePropertiesUpdate() (value RemovePropertiesUpdate, err error) {
@@ -5453,6 +5973,12 @@ func (t TableUpdate) AsRemovePropertiesUpdate() (value RemovePropertiesUpdate, e
 // FromRemovePropertiesUpdate sets the union to value, with the discriminator "remove-properties".
 func (t *TableUpdate) FromRemovePropertiesUpdate(value RemovePropertiesUpdate) error {
 	return codec.From(&t.union, value, "action", "remove-properties")
+}
+
+// WithRemovePropertiesUpdate returns a copy that holds value. An error surfaces when it is used.
+func (t TableUpdate) WithRemovePropertiesUpdate(value RemovePropertiesUpdate) TableUpdate {
+	codec.KeepError(&t.union, t.FromRemovePropertiesUpdate(value))
+	return t
 }
 
 // AsSetStatisticsUpdate returns the union's SetStatisticsUpdate variant, or an error if it holds
@@ -5467,6 +5993,12 @@ func (t *TableUpdate) FromSetStatisticsUpdate(value SetStatisticsUpdate) error {
 	return codec.From(&t.union, value, "action", "set-statistics")
 }
 
+// WithSetStatisticsUpdate returns a copy that holds value. An error surfaces when it is used.
+func (t TableUpdate) WithSetStatisticsUpdate(value SetStatisticsUpdate) TableUpdate {
+	codec.KeepError(&t.union, t.FromSetStatisticsUpdate(value))
+	return t
+}
+
 // AsRemoveStatisticsUpdate returns the union's RemoveStatisticsUpdate variant, or an error if it
 // holds another.
 func (t TableUpdate) AsRemoveStatisticsUpdate() (value RemoveStatisticsUpdate, err error) {
@@ -5477,6 +6009,12 @@ func (t TableUpdate) AsRemoveStatisticsUpdate() (value RemoveStatisticsUpdate, e
 // FromRemoveStatisticsUpdate sets the union to value, with the discriminator "remove-statistics".
 func (t *TableUpdate) FromRemoveStatisticsUpdate(value RemoveStatisticsUpdate) error {
 	return codec.From(&t.union, value, "action", "remove-statistics")
+}
+
+// WithRemoveStatisticsUpdate returns a copy that holds value. An error surfaces when it is used.
+func (t TableUpdate) WithRemoveStatisticsUpdate(value RemoveStatisticsUpdate) TableUpdate {
+	codec.KeepError(&t.union, t.FromRemoveStatisticsUpdate(value))
+	return t
 }
 
 // AsSetPartitionStatisticsUpdate returns the union's SetPartitionStatisticsUpdate variant, or an
@@ -5492,6 +6030,13 @@ func (t *TableUpdate) FromSetPartitionStatisticsUpdate(value SetPartitionStatist
 	return codec.From(&t.union, value, "action", "set-partition-statistics")
 }
 
+// WithSetPartitionStatisticsUpdate returns a copy that holds value. An error surfaces when it is
+// used.
+func (t TableUpdate) WithSetPartitionStatisticsUpdate(value SetPartitionStatisticsUpdate) TableUpdate {
+	codec.KeepError(&t.union, t.FromSetPartitionStatisticsUpdate(value))
+	return t
+}
+
 // AsRemovePartitionStatisticsUpdate returns the union's RemovePartitionStatisticsUpdate variant, or
 // an error if it holds another.
 func (t TableUpdate) AsRemovePartitionStatisticsUpdate() (value RemovePartitionStatisticsUpdate, err error) {
@@ -5503,6 +6048,13 @@ func (t TableUpdate) AsRemovePartitionStatisticsUpdate() (value RemovePartitionS
 // "remove-partition-statistics".
 func (t *TableUpdate) FromRemovePartitionStatisticsUpdate(value RemovePartitionStatisticsUpdate) error {
 	return codec.From(&t.union, value, "action", "remove-partition-statistics")
+}
+
+// WithRemovePartitionStatisticsUpdate returns a copy that holds value. An error surfaces when it is
+// used.
+func (t TableUpdate) WithRemovePartitionStatisticsUpdate(value RemovePartitionStatisticsUpdate) TableUpdate {
+	codec.KeepError(&t.union, t.FromRemovePartitionStatisticsUpdate(value))
+	return t
 }
 
 // AsRemovePartitionSpecsUpdate returns the union's RemovePartitionSpecsUpdate variant, or an error
@@ -5518,6 +6070,13 @@ func (t *TableUpdate) FromRemovePartitionSpecsUpdate(value RemovePartitionSpecsU
 	return codec.From(&t.union, value, "action", "remove-partition-specs")
 }
 
+// WithRemovePartitionSpecsUpdate returns a copy that holds value. An error surfaces when it is
+// used.
+func (t TableUpdate) WithRemovePartitionSpecsUpdate(value RemovePartitionSpecsUpdate) TableUpdate {
+	codec.KeepError(&t.union, t.FromRemovePartitionSpecsUpdate(value))
+	return t
+}
+
 // AsRemoveSchemasUpdate returns the union's RemoveSchemasUpdate variant, or an error if it holds
 // another.
 func (t TableUpdate) AsRemoveSchemasUpdate() (value RemoveSchemasUpdate, err error) {
@@ -5528,6 +6087,12 @@ func (t TableUpdate) AsRemoveSchemasUpdate() (value RemoveSchemasUpdate, err err
 // FromRemoveSchemasUpdate sets the union to value, with the discriminator "remove-schemas".
 func (t *TableUpdate) FromRemoveSchemasUpdate(value RemoveSchemasUpdate) error {
 	return codec.From(&t.union, value, "action", "remove-schemas")
+}
+
+// WithRemoveSchemasUpdate returns a copy that holds value. An error surfaces when it is used.
+func (t TableUpdate) WithRemoveSchemasUpdate(value RemoveSchemasUpdate) TableUpdate {
+	codec.KeepError(&t.union, t.FromRemoveSchemasUpdate(value))
+	return t
 }
 
 // AsAddEncryptionKeyUpdate returns the union's AddEncryptionKeyUpdate variant, or an error if it
@@ -5542,6 +6107,12 @@ func (t *TableUpdate) FromAddEncryptionKeyUpdate(value AddEncryptionKeyUpdate) e
 	return codec.From(&t.union, value, "action", "add-encryption-key")
 }
 
+// WithAddEncryptionKeyUpdate returns a copy that holds value. An error surfaces when it is used.
+func (t TableUpdate) WithAddEncryptionKeyUpdate(value AddEncryptionKeyUpdate) TableUpdate {
+	codec.KeepError(&t.union, t.FromAddEncryptionKeyUpdate(value))
+	return t
+}
+
 // AsRemoveEncryptionKeyUpdate returns the union's RemoveEncryptionKeyUpdate variant, or an error if
 // it holds another.
 func (t TableUpdate) AsRemoveEncryptionKeyUpdate() (value RemoveEncryptionKeyUpdate, err error) {
@@ -5553,6 +6124,12 @@ func (t TableUpdate) AsRemoveEncryptionKeyUpdate() (value RemoveEncryptionKeyUpd
 // "remove-encryption-key".
 func (t *TableUpdate) FromRemoveEncryptionKeyUpdate(value RemoveEncryptionKeyUpdate) error {
 	return codec.From(&t.union, value, "action", "remove-encryption-key")
+}
+
+// WithRemoveEncryptionKeyUpdate returns a copy that holds value. An error surfaces when it is used.
+func (t TableUpdate) WithRemoveEncryptionKeyUpdate(value RemoveEncryptionKeyUpdate) TableUpdate {
+	codec.KeepError(&t.union, t.FromRemoveEncryptionKeyUpdate(value))
+	return t
 }
 
 // Discriminator returns the "action" property, which identifies the union's variant.
@@ -5852,7 +6429,7 @@ func (f TableUpdateFuncs) VisitRemoveEncryptionKeyUpdate(value RemoveEncryptionK
 }
 
 // MarshalJSON implements json.Marshaler.
-func (t TableUpdate) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
+func (t TableUpdate) MarshalJSON() ([]byte, error) { return codec.MarshalUnion(t.union) }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *TableUpdate) UnmarshalJSON(text []byte) error {
@@ -5871,6 +6448,12 @@ func (t *Term) FromTermReference(value TermReference) error {
 	return codec.From(&t.union, value, "")
 }
 
+// WithTermReference returns a copy that holds value. An error surfaces when it is used.
+func (t Term) WithTermReference(value TermReference) Term {
+	codec.KeepError(&t.union, t.FromTermReference(value))
+	return t
+}
+
 // AsTransformTerm returns the union's TransformTerm variant, or an error if it holds another.
 func (t Term) AsTransformTerm() (value TransformTerm, err error) {
 	return codec.As[TransformTerm](t.union,
@@ -5880,6 +6463,12 @@ func (t Term) AsTransformTerm() (value TransformTerm, err error) {
 // FromTransformTerm sets the union to value, with the discriminator "transform".
 func (t *Term) FromTransformTerm(value TransformTerm) error {
 	return codec.From(&t.union, value, "type", "transform")
+}
+
+// WithTransformTerm returns a copy that holds value. An error surfaces when it is used.
+func (t Term) WithTransformTerm(value TransformTerm) Term {
+	codec.KeepError(&t.union, t.FromTransformTerm(value))
+	return t
 }
 
 // TermVisitor has a method for each variant of Term. If a spec update adds a variant, the compiler
@@ -5924,7 +6513,7 @@ func (f TermFuncs) VisitTransformTerm(value TransformTerm) error {
 }
 
 // MarshalJSON implements json.Marshaler.
-func (t Term) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
+func (t Term) MarshalJSON() ([]byte, error) { return codec.MarshalUnion(t.union) }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *Term) UnmarshalJSON(text []byte) error {
@@ -5946,6 +6535,12 @@ func (t *Type) FromVariantType(value VariantType) error {
 	return codec.From(&t.union, value, "")
 }
 
+// WithVariantType returns a copy that holds value. An error surfaces when it is used.
+func (t Type) WithVariantType(value VariantType) Type {
+	codec.KeepError(&t.union, t.FromVariantType(value))
+	return t
+}
+
 // AsPrimitiveType returns the union's PrimitiveType variant, or an error if it holds another.
 func (t Type) AsPrimitiveType() (value PrimitiveType, err error) {
 	if err := exactChecker.CheckVariant(t.union, "variants of Type", 1); err != nil {
@@ -5960,6 +6555,12 @@ func (t *Type) FromPrimitiveType(value PrimitiveType) error {
 	return codec.From(&t.union, value, "")
 }
 
+// WithPrimitiveType returns a copy that holds value. An error surfaces when it is used.
+func (t Type) WithPrimitiveType(value PrimitiveType) Type {
+	codec.KeepError(&t.union, t.FromPrimitiveType(value))
+	return t
+}
+
 // AsStructType returns the union's StructType variant, or an error if it holds another.
 func (t Type) AsStructType() (value StructType, err error) {
 	return codec.As[StructType](t.union,
@@ -5969,6 +6570,12 @@ func (t Type) AsStructType() (value StructType, err error) {
 // FromStructType sets the union to value, with the discriminator "struct".
 func (t *Type) FromStructType(value StructType) error {
 	return codec.From(&t.union, value, "type", "struct")
+}
+
+// WithStructType returns a copy that holds value. An error surfaces when it is used.
+func (t Type) WithStructType(value StructType) Type {
+	codec.KeepError(&t.union, t.FromStructType(value))
+	return t
 }
 
 // AsListType returns the union's ListType variant, or an error if it holds another.
@@ -5982,6 +6589,12 @@ func (t *Type) FromListType(value ListType) error {
 	return codec.From(&t.union, value, "type", "list")
 }
 
+// WithListType returns a copy that holds value. An error surfaces when it is used.
+func (t Type) WithListType(value ListType) Type {
+	codec.KeepError(&t.union, t.FromListType(value))
+	return t
+}
+
 // AsMapType returns the union's MapType variant, or an error if it holds another.
 func (t Type) AsMapType() (value MapType, err error) {
 	return codec.As[MapType](t.union,
@@ -5991,6 +6604,12 @@ func (t Type) AsMapType() (value MapType, err error) {
 // FromMapType sets the union to value, with the discriminator "map".
 func (t *Type) FromMapType(value MapType) error {
 	return codec.From(&t.union, value, "type", "map")
+}
+
+// WithMapType returns a copy that holds value. An error surfaces when it is used.
+func (t Type) WithMapType(value MapType) Type {
+	codec.KeepError(&t.union, t.FromMapType(value))
+	return t
 }
 
 // TypeVisitor has a method for each variant of Type. If a spec update adds a variant, the compiler
@@ -6081,7 +6700,7 @@ func (f TypeFuncs) VisitMapType(value MapType) error {
 }
 
 // MarshalJSON implements json.Marshaler.
-func (t Type) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
+func (t Type) MarshalJSON() ([]byte, error) { return codec.MarshalUnion(t.union) }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *Type) UnmarshalJSON(text []byte) error {
@@ -6104,6 +6723,12 @@ func (t *ValueExpression) FromLiteral(value Literal) error {
 	return codec.From(&t.union, value, "")
 }
 
+// WithLiteral returns a copy that holds value. An error surfaces when it is used.
+func (t ValueExpression) WithLiteral(value Literal) ValueExpression {
+	codec.KeepError(&t.union, t.FromLiteral(value))
+	return t
+}
+
 // AsReference returns the union's Reference variant, or an error if it holds another.
 func (t ValueExpression) AsReference() (value Reference, err error) {
 	return codec.As[Reference](t.union,
@@ -6115,6 +6740,12 @@ func (t *ValueExpression) FromReference(value Reference) error {
 	return codec.From(&t.union, value, "type", "reference")
 }
 
+// WithReference returns a copy that holds value. An error surfaces when it is used.
+func (t ValueExpression) WithReference(value Reference) ValueExpression {
+	codec.KeepError(&t.union, t.FromReference(value))
+	return t
+}
+
 // AsApply returns the union's Apply variant, or an error if it holds another.
 func (t ValueExpression) AsApply() (value Apply, err error) {
 	return codec.As[Apply](t.union,
@@ -6124,6 +6755,12 @@ func (t ValueExpression) AsApply() (value Apply, err error) {
 // FromApply sets the union to value, with the discriminator "apply".
 func (t *ValueExpression) FromApply(value Apply) error {
 	return codec.From(&t.union, value, "type", "apply")
+}
+
+// WithApply returns a copy that holds value. An error surfaces when it is used.
+func (t ValueExpression) WithApply(value Apply) ValueExpression {
+	codec.KeepError(&t.union, t.FromApply(value))
+	return t
 }
 
 // ValueExpressionVisitor has a method for each variant of ValueExpression. If a spec update adds a
@@ -6179,7 +6816,7 @@ func (f ValueExpressionFuncs) VisitApply(value Apply) error {
 }
 
 // MarshalJSON implements json.Marshaler.
-func (t ValueExpression) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
+func (t ValueExpression) MarshalJSON() ([]byte, error) { return codec.MarshalUnion(t.union) }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *ValueExpression) UnmarshalJSON(text []byte) error {
@@ -6197,6 +6834,12 @@ func (t ViewRepresentation) AsSQLViewRepresentation() (value SQLViewRepresentati
 // FromSQLViewRepresentation sets the union to value.
 func (t *ViewRepresentation) FromSQLViewRepresentation(value SQLViewRepresentation) error {
 	return codec.From(&t.union, value, "")
+}
+
+// WithSQLViewRepresentation returns a copy that holds value. An error surfaces when it is used.
+func (t ViewRepresentation) WithSQLViewRepresentation(value SQLViewRepresentation) ViewRepresentation {
+	codec.KeepError(&t.union, t.FromSQLViewRepresentation(value))
+	return t
 }
 
 // ViewRepresentationVisitor has a method for each variant of ViewRepresentation. If a spec update
@@ -6232,7 +6875,7 @@ func (f ViewRepresentationFuncs) VisitSQLViewRepresentation(value SQLViewReprese
 }
 
 // MarshalJSON implements json.Marshaler.
-func (t ViewRepresentation) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
+func (t ViewRepresentation) MarshalJSON() ([]byte, error) { return codec.MarshalUnion(t.union) }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *ViewRepresentation) UnmarshalJSON(text []byte) error {
@@ -6249,6 +6892,12 @@ func (t ViewRequirement) AsAssertViewUUID() (value AssertViewUUID, err error) {
 // FromAssertViewUUID sets the union to value, with the discriminator "assert-view-uuid".
 func (t *ViewRequirement) FromAssertViewUUID(value AssertViewUUID) error {
 	return codec.From(&t.union, value, "type", "assert-view-uuid")
+}
+
+// WithAssertViewUUID returns a copy that holds value. An error surfaces when it is used.
+func (t ViewRequirement) WithAssertViewUUID(value AssertViewUUID) ViewRequirement {
+	codec.KeepError(&t.union, t.FromAssertViewUUID(value))
+	return t
 }
 
 // Discriminator returns the "type" property, which identifies the union's variant.
@@ -6307,7 +6956,7 @@ func (f ViewRequirementFuncs) VisitAssertViewUUID(value AssertViewUUID) error {
 }
 
 // MarshalJSON implements json.Marshaler.
-func (t ViewRequirement) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
+func (t ViewRequirement) MarshalJSON() ([]byte, error) { return codec.MarshalUnion(t.union) }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *ViewRequirement) UnmarshalJSON(text []byte) error {
@@ -6326,6 +6975,12 @@ func (t *ViewUpdate) FromAssignUUIDUpdate(value AssignUUIDUpdate) error {
 	return codec.From(&t.union, value, "action", "assign-uuid")
 }
 
+// WithAssignUUIDUpdate returns a copy that holds value. An error surfaces when it is used.
+func (t ViewUpdate) WithAssignUUIDUpdate(value AssignUUIDUpdate) ViewUpdate {
+	codec.KeepError(&t.union, t.FromAssignUUIDUpdate(value))
+	return t
+}
+
 // AsUpgradeFormatVersionUpdate returns the union's UpgradeFormatVersionUpdate variant, or an error
 // if it holds another.
 func (t ViewUpdate) AsUpgradeFormatVersionUpdate() (value UpgradeFormatVersionUpdate, err error) {
@@ -6339,6 +6994,13 @@ func (t *ViewUpdate) FromUpgradeFormatVersionUpdate(value UpgradeFormatVersionUp
 	return codec.From(&t.union, value, "action", "upgrade-format-version")
 }
 
+// WithUpgradeFormatVersionUpdate returns a copy that holds value. An error surfaces when it is
+// used.
+func (t ViewUpdate) WithUpgradeFormatVersionUpdate(value UpgradeFormatVersionUpdate) ViewUpdate {
+	codec.KeepError(&t.union, t.FromUpgradeFormatVersionUpdate(value))
+	return t
+}
+
 // AsAddSchemaUpdate returns the union's AddSchemaUpdate variant, or an error if it holds another.
 func (t ViewUpdate) AsAddSchemaUpdate() (value AddSchemaUpdate, err error) {
 	return codec.As[AddSchemaUpdate](t.union,
@@ -6348,6 +7010,12 @@ func (t ViewUpdate) AsAddSchemaUpdate() (value AddSchemaUpdate, err error) {
 // FromAddSchemaUpdate sets the union to value, with the discriminator "add-schema".
 func (t *ViewUpdate) FromAddSchemaUpdate(value AddSchemaUpdate) error {
 	return codec.From(&t.union, value, "action", "add-schema")
+}
+
+// WithAddSchemaUpdate returns a copy that holds value. An error surfaces when it is used.
+func (t ViewUpdate) WithAddSchemaUpdate(value AddSchemaUpdate) ViewUpdate {
+	codec.KeepError(&t.union, t.FromAddSchemaUpdate(value))
+	return t
 }
 
 // AsSetLocationUpdate returns the union's SetLocationUpdate variant, or an error if it holds
@@ -6362,6 +7030,12 @@ func (t *ViewUpdate) FromSetLocationUpdate(value SetLocationUpdate) error {
 	return codec.From(&t.union, value, "action", "set-location")
 }
 
+// WithSetLocationUpdate returns a copy that holds value. An error surfaces when it is used.
+func (t ViewUpdate) WithSetLocationUpdate(value SetLocationUpdate) ViewUpdate {
+	codec.KeepError(&t.union, t.FromSetLocationUpdate(value))
+	return t
+}
+
 // AsSetPropertiesUpdate returns the union's SetPropertiesUpdate variant, or an error if it holds
 // another.
 func (t ViewUpdate) AsSetPropertiesUpdate() (value SetPropertiesUpdate, err error) {
@@ -6372,6 +7046,12 @@ func (t ViewUpdate) AsSetPropertiesUpdate() (value SetPropertiesUpdate, err erro
 // FromSetPropertiesUpdate sets the union to value, with the discriminator "set-properties".
 func (t *ViewUpdate) FromSetPropertiesUpdate(value SetPropertiesUpdate) error {
 	return codec.From(&t.union, value, "action", "set-properties")
+}
+
+// WithSetPropertiesUpdate returns a copy that holds value. An error surfaces when it is used.
+func (t ViewUpdate) WithSetPropertiesUpdate(value SetPropertiesUpdate) ViewUpdate {
+	codec.KeepError(&t.union, t.FromSetPropertiesUpdate(value))
+	return t
 }
 
 // AsRemovePropertiesUpdate returns the union's RemovePropertiesUpdate variant, or an error if it
@@ -6386,6 +7066,12 @@ func (t *ViewUpdate) FromRemovePropertiesUpdate(value RemovePropertiesUpdate) er
 	return codec.From(&t.union, value, "action", "remove-properties")
 }
 
+// WithRemovePropertiesUpdate returns a copy that holds value. An error surfaces when it is used.
+func (t ViewUpdate) WithRemovePropertiesUpdate(value RemovePropertiesUpdate) ViewUpdate {
+	codec.KeepError(&t.union, t.FromRemovePropertiesUpdate(value))
+	return t
+}
+
 // AsAddViewVersionUpdate returns the union's AddViewVersionUpdate variant, or an error if it holds
 // another.
 func (t ViewUpdate) AsAddViewVersionUpdate() (value AddViewVersionUpdate, err error) {
@@ -6396,6 +7082,12 @@ func (t ViewUpdate) AsAddViewVersionUpdate() (value AddViewVersionUpdate, err er
 // FromAddViewVersionUpdate sets the union to value, with the discriminator "add-view-version".
 func (t *ViewUpdate) FromAddViewVersionUpdate(value AddViewVersionUpdate) error {
 	return codec.From(&t.union, value, "action", "add-view-version")
+}
+
+// WithAddViewVersionUpdate returns a copy that holds value. An error surfaces when it is used.
+func (t ViewUpdate) WithAddViewVersionUpdate(value AddViewVersionUpdate) ViewUpdate {
+	codec.KeepError(&t.union, t.FromAddViewVersionUpdate(value))
+	return t
 }
 
 // AsSetCurrentViewVersionUpdate returns the union's SetCurrentViewVersionUpdate variant, or an
@@ -6409,6 +7101,13 @@ func (t ViewUpdate) AsSetCurrentViewVersionUpdate() (value SetCurrentViewVersion
 // "set-current-view-version".
 func (t *ViewUpdate) FromSetCurrentViewVersionUpdate(value SetCurrentViewVersionUpdate) error {
 	return codec.From(&t.union, value, "action", "set-current-view-version")
+}
+
+// WithSetCurrentViewVersionUpdate returns a copy that holds value. An error surfaces when it is
+// used.
+func (t ViewUpdate) WithSetCurrentViewVersionUpdate(value SetCurrentViewVersionUpdate) ViewUpdate {
+	codec.KeepError(&t.union, t.FromSetCurrentViewVersionUpdate(value))
+	return t
 }
 
 // Discriminator returns the "action" property, which identifies the union's variant.
@@ -6543,7 +7242,7 @@ func (f ViewUpdateFuncs) VisitSetCurrentViewVersionUpdate(value SetCurrentViewVe
 }
 
 // MarshalJSON implements json.Marshaler.
-func (t ViewUpdate) MarshalJSON() ([]byte, error) { return t.union.MarshalJSON() }
+func (t ViewUpdate) MarshalJSON() ([]byte, error) { return codec.MarshalUnion(t.union) }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *ViewUpdate) UnmarshalJSON(text []byte) error {

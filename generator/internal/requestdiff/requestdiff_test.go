@@ -28,8 +28,10 @@ components:
         colour: {type: string, enum: [red, black]}
         kind: {$ref: "#/components/schemas/Kind"}
         friend: {$ref: "#/components/schemas/Pet"}
+        photo: {$ref: "#/components/schemas/Photo"}
     Kind: {oneOf: [{$ref: "#/components/schemas/Name"}, {type: boolean}]}
     Name: {type: string}
+    Photo: {anyOf: [{required: [url], properties: {url: {type: string}}}, {required: [file], properties: {file: {type: string}}}]}
 `
 
 func analyze(t *testing.T, spec string) *generator.Analysis {
@@ -57,6 +59,7 @@ func TestCompare(t *testing.T) {
 		{"type: object", "additionalProperties: false", "Pet now rejects unknown properties"},
 		{"{type: boolean}", "{type: boolean}, {const: cat, title: Cat}", "Kind may now pass values of Name to the function for KindCat"},
 		{"{type: boolean}", "{type: integer}", "Kind no longer allows the variant KindBoolean"},
+		{"anyOf", "oneOf", "Photo must no longer match several variants"},
 		{"in: query", "in: query, required: true", "query parameter size is now required"},
 		{"name: size", "name: limit", "query parameter limit was not validated"},
 		{"{type: integer}", "{type: boolean}", "changes its type from integer to boolean"},

@@ -212,6 +212,9 @@ func variantsOf(s plan.Shape) []string {
 }
 
 func (c shapeComparison) compareUnions(place string, old, new plan.Shape) {
+	if old.EitherOr == nil && new.EitherOr != nil && len(old.AnyOf) > 0 {
+		c.report(place, "must no longer match several variants")
+	}
 	switch {
 	case new.Discriminator != "" && new.Discriminator != old.Discriminator:
 		c.report(place+"."+new.Discriminator, "now selects the variant")

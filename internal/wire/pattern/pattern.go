@@ -1,5 +1,5 @@
 // Package pattern converts the regular expressions in a spec, which use ECMAScript's syntax, to
-// Go's.
+// Go's, and bounds the cost of matching them.
 package pattern
 
 import (

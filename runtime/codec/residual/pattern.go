@@ -21,6 +21,9 @@ const (
 // stepTime is roughly how long a step takes.
 const stepTime = 250 * time.Nanosecond
 
+// costPerStep converts the cost of a linear pattern, so that pattern.MaxCost fits a request's steps.
+const costPerStep = 64
+
 // foreign matches the syntax of Java and Python that regexp2 would read as plain characters.
 var foreign = regexp.MustCompile(`\\[hHRV]|&&\[|\{,\d`)
 
@@ -35,8 +38,15 @@ func (m *matcher) MatchString(text string) bool { return m.match(text) }
 
 // compilePattern uses package regexp if possible, because it takes linear time.
 func (v *validator) compilePattern(source string) (jsonschema.Regexp, error) {
-	if linear, err := regexp.Compile(pattern.ForGo(source)); err == nil {
-		return &matcher{source, linear.MatchString}, nil
+	if linear, err := pattern.Compile(source); err == nil {
+		return &matcher{source, func(text string) bool {
+			cost := linear.Cost(len(text))
+			if cost > pattern.MaxCost {
+				panic(exceeded(linear.Limit()))
+			}
+			v.spendBudget(int(cost / costPerStep))
+			return linear.MatchString(text)
+		}}, nil
 	}
 	stack := regexp2.OptionMaxBacktrackingStackSize(maxMatchStack / 8)
 	compiled, err := regexp2.Compile(pattern.WithoutSlashes(source), regexp2.ECMAScript|regexp2.Unicode, stack)

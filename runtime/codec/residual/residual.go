@@ -7,8 +7,11 @@
 //   - One condition may read 500,000 values and take 2,000,000 steps. The properties and elements that
 //     it doesn't constrain count as one value each.
 //   - A request may take 8,000,000 steps, plus 4 for each byte of its body.
-//   - A pattern may use 2 seconds and 32 MiB to match one string.
 //   - A number may have 1,000 digits.
+//   - A pattern that needs backtracking may use 2 seconds and 32 MiB to match one string.
+//
+// After such a pattern is matched, package regexp2 keeps a goroutine for three seconds. A test that
+// uses testing/synctest or looks for leaked goroutines must end with regexp2.StopTimeoutClock.
 package residual
 
 import (
@@ -87,6 +90,7 @@ func (v *validator) compile(text string) error {
 		return fmt.Errorf("residual: %w", err)
 	}
 	c := jsonschema.NewCompiler()
+	c.UseLoader(nil) // the default reads files
 	c.UseRegexpEngine(v.compilePattern)
 	c.AssertFormat()
 	for name := range v.formats {

@@ -3,7 +3,11 @@ package residual_test
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http/httptest"
+	"net/url"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -17,7 +21,7 @@ func check(shapes codec.Shapes, shape, body string) error {
 	r := httptest.NewRequest("POST", "/", strings.NewReader(body))
 	r.Header.Set("Content-Type", "application/json")
 	request := codec.NewRequest(r, codec.CheckerFor(shapes))
-	codec.Body[json.RawMessage](request, shape)
+	request.Body[json.RawMessage](shape)
 	return request.Err()
 }
 
@@ -83,6 +87,7 @@ func TestResidualLimits(t *testing.T) {
 		"enum":    {"List", `{"not":{"enum":[1,2,3,4,5,6,7,8,9]}}`, repeated("1e9", 20_000), "the limit for a request"},
 		"number":  {"V", `{"not":{"minimum":1}}`, "1e999999999", "the limit for a number is 1000 digits"},
 		"time":    {"V", `{"not":{"pattern":"^(?!x)(a|aa)+\\1$"}}`, `"` + strings.Repeat("a", 90) + `!"`, "is 2s"},
+		"linear":  {"V", `{"not":{"pattern":"[a-z]{1,255}@"}}`, `"` + strings.Repeat("a", 2_000_000) + `"`, "the limit for the pattern"},
 		"memory":  {"V", `{"pattern":"^(?!x)(a|bc)*\\1$"}`, `"` + strings.Repeat("a", 2_000_000) + `"`, "the limit for matching the pattern"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -95,6 +100,20 @@ func TestResidualLimits(t *testing.T) {
 	request := codec.NewRequest(httptest.NewRequest("GET", "/?n=1e9999", nil), codec.CheckerFor(codec.Shapes{
 		"N": {Types: codec.JSONNumber, Rules: residualShapes(`{"not":{"minimum":1}}`)["V"].Rules},
 	}))
-	codec.Required[string](request.Query("n").Check("N"))
+	request.Query("n").Check("N").Required[string]()
 	wantError(t, "parameter", request.Err(), 413, "Query parameter n is too large or complex to validate")
+}
+
+func TestConditionsReadNoFiles(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "schema.json")
+	if err := os.WriteFile(file, []byte(`{"const":1}`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	address := &url.URL{Scheme: "file", Path: filepath.ToSlash(file)}
+	for _, keyword := range []string{"$ref", "$dynamicRef"} {
+		if residual.Verify(fmt.Sprintf(`{"not":{%q:%q}}`, keyword, address)) == nil {
+			t.Errorf("Verify accepted a %s to a file", keyword)
+		}
+	}
 }

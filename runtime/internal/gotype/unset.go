@@ -10,9 +10,24 @@ import (
 // ErrUnset is wrapped by the error for a response that lacks a required value.
 var ErrUnset = errors.New("not set")
 
-// CheckUnions returns an error naming the field if v requires a union or raw JSON that was never
-// set. It walks the whole value, which must be acyclic, so callers encode the value first and call
-// it only if the result looks suspect.
+// failureMark starts the text of a union that keeps an error. It is invalid JSON, so that no
+// encoder can take the union for an absent one.
+const failureMark = '!'
+
+// FailedUnion returns the text of a union that keeps err instead of a value.
+func FailedUnion(err error) []byte { return append([]byte{failureMark}, err.Error()...) }
+
+// UnionError returns the error that a union's text keeps, or nil.
+func UnionError(text []byte) error {
+	if len(text) == 0 || text[0] != failureMark {
+		return nil
+	}
+	return fmt.Errorf("the union is %w, because its With method failed: %s", ErrUnset, text[1:])
+}
+
+// CheckUnions returns an error naming the field if v requires or points to a union, or requires raw
+// JSON, that was never set. It walks the whole value, which must be acyclic, so callers encode the
+// value first and call it only if the result looks suspect.
 func CheckUnions(v reflect.Value) error {
 	pointer, found := Of(v.Type()).findUnset(v)
 	switch {
@@ -21,7 +36,7 @@ func CheckUnions(v reflect.Value) error {
 	case pointer == "":
 		return fmt.Errorf("the union %s is %w; call one of its From methods", reflect.Indirect(v).Type().Name(), ErrUnset)
 	}
-	return fmt.Errorf("the required field %s is %w; if it is a union, call one of its From methods", pointer, ErrUnset)
+	return fmt.Errorf("the field %s is %w; if it is a union, call one of its From methods", pointer, ErrUnset)
 }
 
 // IsUnset reports whether v is a union that was never set, or a pointer to such a union.
@@ -83,7 +98,7 @@ func (t *Type) findUnsetElement(v reflect.Value) (pointer string, found bool) {
 func (t *Type) findUnsetField(v reflect.Value) (pointer string, found bool) {
 	for _, field := range t.Fields {
 		value := v.Field(field.Index)
-		if field.OmitEmpty && field.Type.IsUnset(value) {
+		if field.OmitEmpty && field.Type.Kind != Pointer && field.Type.IsUnset(value) {
 			continue
 		}
 		if t.isPartition(field) {

@@ -16,9 +16,9 @@ func (api *API) handleCreateOrder(w http.ResponseWriter, r *http.Request) error 
 	}
 	request := codec.NewRequest(r, shapeChecker)
 	in := CreateOrderInput{
-		XShop:       codec.Required[string](request.Header("X-Shop")),
-		Traceparent: codec.Optional[string](request.Header("traceparent")),
-		Body:        codec.Body[Order](request, "Order"),
+		XShop:       request.Header("X-Shop").Required[string](),
+		Traceparent: request.Header("traceparent").Optional[string](),
+		Body:        request.Body[Order]("Order"),
 	}
 	if err := request.Err(); err != nil {
 		return err
@@ -37,7 +37,7 @@ func (api *API) handleGetOrder(w http.ResponseWriter, r *http.Request) error {
 	}
 	request := codec.NewRequest(r, shapeChecker)
 	in := GetOrderInput{
-		ID: codec.Required[int64](request.Path("id")),
+		ID: request.Path("id").Required[int64](),
 	}
 	if err := request.Err(); err != nil {
 		return err
@@ -56,7 +56,7 @@ func (api *API) handleRepeatOrder(w http.ResponseWriter, r *http.Request) error 
 	}
 	request := codec.NewRequest(r, shapeChecker)
 	in := RepeatOrderInput{
-		ID: codec.Required[int64](request.Path("id")),
+		ID: request.Path("id").Required[int64](),
 	}
 	if err := request.Err(); err != nil {
 		return err

@@ -13,7 +13,7 @@ import (
 
 // If this line doesn't compile, this code was generated for another release of onceberg. Regenerate
 // it with the gen that your go.mod requires: run "go generate ./..." or "go tool gen".
-const _ = runtime.SupportsGeneratedCodeV2
+const _ = runtime.SupportsGeneratedCodeV3
 
 // KeyHeader is the request header that carries the idempotency key.
 const KeyHeader = "Idempotency-Key"

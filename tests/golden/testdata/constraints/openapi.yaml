@@ -29,6 +29,12 @@ paths:
       responses: {"204": {description: done}}
 components:
   schemas:
+    Source:
+      oneOf:
+        - {type: string}
+        - {type: object, required: [url], properties: {url: {type: [string, "null"]}}}
+        - {type: object, required: [file, size], properties: {file: {type: string}, size: {type: integer}}}
+        - {type: object, required: [copy], properties: {copy: {$ref: "#/components/schemas/Source"}}}
     Order:
       type: object
       properties:
@@ -37,6 +43,11 @@ components:
           type: object
           properties: {card: {type: [string, "null"]}, account: {type: [string, "null"]}}
           oneOf: [{$ref: "#/components/schemas/ByCard"}, {required: [account], properties: {account: {}}}]
+        source: {$ref: "#/components/schemas/Source"}
+        subtypes:
+          oneOf:
+            - {type: object, required: [id], properties: {id: {type: string}}}
+            - {type: object, required: [id, name], properties: {id: {type: string}, name: {type: string}}}
         atLeastCard: {$ref: "#/components/schemas/ByCard"}
         overlapping: {oneOf: [{type: string, maxLength: 5}, {type: string, minLength: 2}]}
         delivery:

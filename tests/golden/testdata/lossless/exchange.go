@@ -86,7 +86,7 @@ type echoHandler struct {
 
 // Reader returns a function that reads a request body into a new value of the pointer's type.
 func Reader[T any](*T) func(*codec.Request, string) any {
-	return func(r *codec.Request, shape string) any { return new(codec.Body[T](r, shape)) }
+	return func(r *codec.Request, shape string) any { return new(r.Body[T](shape)) }
 }
 
 func newEchoHandler(s Subject, shapes codec.Shapes) *echoHandler {

@@ -81,7 +81,7 @@ components:
     Cage: {type: object, required: [pet], properties: {pet: &pet {$ref: "#/components/schemas/Pet"}}}
     Pet: {oneOf: &pets [{$ref: "#/components/schemas/Cat"}, {$ref: "#/components/schemas/Cage"}]}
     MaybePet: {nullable: true, oneOf: *pets}
-    NamedPet: {properties: {name: {type: string}}, oneOf: *pets}
+    NamedPet: {properties: {name: {type: string}, friend: *pet, withCat: {type: boolean}}, oneOf: *pets}
     Home:
       type: object
       required: [pets, named, rooms, maybe, maybes, beds]

@@ -96,6 +96,9 @@ func TestUnsetUnions(t *testing.T) {
 		"field /pets/0 ":            &Home{Pets: []Pet{{}}},
 		"field /named/0 ":           &Home{Named: []NamedPet{{}}},
 		"field /rooms/a/pet ":       &Home{Rooms: map[string]Cage{"a": {}}},
+		"field guest of Home:":      &Home{Guest: &Pet{}},
+		"field /friend ":            &NamedPet{Name: new("a"), Friend: &Pet{}},
+		"With method failed":        NamedPet{}.WithCage(Cage{}),
 		"field /a/pet ":             map[string]any{"a": Cage{}},
 	} {
 		expect(t, returning(0, result), "GET /any", "<500", want)
@@ -104,7 +107,10 @@ func TestUnsetUnions(t *testing.T) {
 		t.Errorf("a variant with an unset union: %v", err)
 	}
 
-	home := &Home{Guest: &Pet{}}
+	named := NamedPet{Name: new("a"), WithCat: new(true)}.WithCatVariant(Cat{Lives: 9})
+	expect(t, returning(0, named), "GET /any", `{"lives":9,"name":"a","withCat":true}`)
+
+	home := &Home{}
 	home.Maybes = slices.Grow(home.Maybes, 1)[:1]
 	addZero(&home.Beds)
 	expect(t, returning(0, home), "GET /any", `{"beds":{"a":null},"maybe":null,"maybes":[null],"named":[],"pets":[],"rooms":{}}`)

@@ -10,7 +10,7 @@
 //     nested in a new field's type, unless that type has an Equal method.
 //
 // It also fails if the previous release's code differs from this checkout's but still compiles with
-// this library. In that case, increment the number in runtime.SupportsGeneratedCodeV2.
+// this library. In that case, increment the number in runtime.SupportsGeneratedCodeV3.
 //
 //	make compat-generated                              the specs in this repository
 //	make compat-generated ONCEBERG_SPEC_DIR=FOLDER     also the public specs
