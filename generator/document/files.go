@@ -18,6 +18,7 @@ import (
 type files struct {
 	main   string                // path of the main file
 	byName map[string]parsedFile // keyed by both referenced and real paths
+	size   int                   // the nodes in all files read so far
 }
 
 type parsedFile struct {
@@ -27,7 +28,7 @@ type parsedFile struct {
 
 func newFiles(main *Document) *files {
 	file := parsedFile{root: main.Root.Clone()}
-	return &files{main: main.File, byName: map[string]parsedFile{main.File: file, realPath(main.File): file}}
+	return &files{main: main.File, size: file.root.size(), byName: map[string]parsedFile{main.File: file, realPath(main.File): file}}
 }
 
 // realPath returns a file's canonical path.
@@ -46,7 +47,9 @@ func (f *files) read(path string) (*Node, error) {
 	if !known {
 		file, known = f.byName[realPath(path)]
 		if !known {
-			file.root, file.err = readFile(path)
+			if file.root, file.err = readFile(path); file.err == nil {
+				f.size += file.root.size()
+			}
 		}
 		f.byName[path] = file
 		f.byName[realPath(path)] = file

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+
+	"github.com/onceberg/onceberg/generator/internal/extension"
 )
 
 // variants returns the schemas in oneOf and anyOf.
@@ -121,10 +123,7 @@ func (d *Document) addImplicitMapping(base string, subtypes map[string][]string)
 		if len(values) == 0 {
 			values = []string{own[name]}
 		}
-		if d.Lookup(SchemaPointer(name)).Get("x-class").Str() == own[name] && !slices.Contains(taken, name) {
-			values = append(values, name) // clients from other generators ignore x-class
-		}
-		for _, value := range values {
+		for _, value := range append(d.classOf(name, property, taken), values...) {
 			mapping.Set(value, NewString(SchemaPointer(name).Ref()))
 		}
 	}
@@ -133,6 +132,16 @@ func (d *Document) addImplicitMapping(base string, subtypes map[string][]string)
 	if allowed := d.allowedStrings(d.Lookup(SchemaPointer(base)), property); len(allowed) > 0 && !slices.ContainsFunc(allowed, selectsSubtype) {
 		discriminator.Delete("mapping")
 	}
+}
+
+// classOf returns a schema's x-class, unless it declares another value, forbids this one, or it is
+// taken. The name stays valid beside it, because only go-swagger's clients know the extension.
+func (d *Document) classOf(name, property string, taken []string) []string {
+	schema := d.Lookup(SchemaPointer(name))
+	allowed := d.allowedStrings(schema, property)
+	return slices.DeleteFunc(schema.Get(extension.Class).Strings(), func(class string) bool {
+		return declaredValue(schema, property) != "" || slices.Contains(taken, class) || len(allowed) > 0 && !slices.Contains(allowed, class)
+	})
 }
 
 // declaredValue returns the discriminator value that a schema declares through a constant or a

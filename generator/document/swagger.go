@@ -6,6 +6,8 @@ import (
 
 	"github.com/getkin/kin-openapi/openapi2"
 	"github.com/getkin/kin-openapi/openapi2conv"
+
+	"github.com/onceberg/onceberg/generator/internal/extension"
 )
 
 // swaggerConverter converts Swagger 2.0 to OpenAPI 3.0, in place. It gives kin-openapi's converter
@@ -14,17 +16,18 @@ import (
 type swaggerConverter struct {
 	*bundler
 	warnings []*Error
-	// copiesLeft is how many more nodes newContent may copy.
-	copiesLeft int
+	copied   int // the nodes that newContent has copied
 }
 
 // Each operation and media type gets a copy of an inline schema. Together, the copies may have
 // maxGrowth times as many nodes as the spec, plus freeCopies.
-const maxGrowth, freeCopies = 10, 100_000
+const maxGrowth, freeCopies = 10, 200_000
+
+func (c *swaggerConverter) isTooLarge() bool { return c.copied > freeCopies+maxGrowth*c.size }
 
 // convertSwagger converts everything except schemas, which the bundler converts as it finds them.
 func (b *bundler) convertSwagger() (warnings []*Error) {
-	c := &swaggerConverter{bundler: b, copiesLeft: freeCopies + maxGrowth*b.spec.Root.size()}
+	c := &swaggerConverter{bundler: b}
 	root := c.spec.Root
 	original, _ := c.read(c.spec.File) // keeps both layouts, so that every $ref resolves as written
 	for _, section := range [][2]string{
@@ -41,22 +44,17 @@ func (b *bundler) convertSwagger() (warnings []*Error) {
 	c.convertComponents(root.Get("components"))
 	c.inline(root.Get("paths"))
 	for path, item := range c.spec.PathItems() {
-		if c.copiesLeft < 0 {
-			break
-		} else if hasRef(item) { // probably to another file
-			c.copiesLeft += maxGrowth * c.inline(item).size()
-		}
 		at := Pointer("/paths").To(path)
-		inherited := c.convertParameters(item, at)
+		inherited := c.convertParameters(c.inline(item), at)
 		for _, method := range Methods {
-			if item.Has(method) {
+			if item.Has(method) && !c.isTooLarge() {
 				c.convertOperation(c.inline(item.Get(method)), inherited, at.To(method))
 			}
 		}
 	}
-	if c.copiesLeft < 0 {
-		root.setLoadError("the spec grows too large as OpenAPI 3, where each operation and media type has a copy of an inline schema; " +
-			"move such schemas to definitions, or list fewer media types in consumes and produces")
+	if c.isTooLarge() {
+		root.setLoadError("the spec grows over the limit of %d times its size, because each operation and media type gets a copy "+
+			"of an inline schema; move such schemas to definitions, or list fewer media types in consumes and produces", maxGrowth)
 		root.Delete("paths") // the unconverted ones would cause false errors
 	}
 	root.Delete("host", "schemes", "consumes", "produces")
@@ -144,8 +142,8 @@ func convertSwaggerSchema(n *Node) {
 		n.object("items").addMissingFields(NewObject("enum", n.Get("enum")))
 		n.Delete("enum")
 	}
-	if n.Has("x-class") { // go-swagger's name for it
-		n.addMissingFields(NewObject("x-discriminator-value", n.Get("x-class").Clone()))
+	if n.Has("x-class") { // other tools use the name for other things
+		n.Rename("x-class", extension.Class)
 	}
 	if n.Get("format").Str() == "duration" { // Swagger doesn't define it, and its tools disagree
 		n.Set("format", NewString("swagger-duration"))

@@ -246,7 +246,7 @@ func (c *swaggerConverter) typeOf(schema *Node) string {
 func (c *swaggerConverter) newContent(mediaTypes []string, value *Node) *Node {
 	content := NewObject()
 	for _, name := range mediaTypes {
-		if c.copiesLeft -= value.size(); c.copiesLeft < 0 {
+		if c.copied += value.size(); c.isTooLarge() {
 			break
 		}
 		content.Set(name, value.Clone())

@@ -210,7 +210,8 @@ func TestSwaggerCopiesAreLimited(t *testing.T) {
 	spec := "swagger: 2.0\nconsumes: [" + repeat("application/v%d+json") + "]\n" +
 		"paths: {" + repeat("/p%d: {post: {parameters: [$ref: '#/parameters/B']}}") + "}\n" +
 		"definitions: {A: " + schema + "}\nparameters: {B: {name: b, in: body, schema: "
-	if _, messages := loadSwagger(t, "api", spec+schema+"}}"); !strings.HasPrefix(messages, "1: the spec grows too large") || strings.Count(messages, "\n") != 1 {
+	if _, messages := loadSwagger(t, "api", spec+schema+"}}"); !strings.HasPrefix(messages, "1: the spec grows over the limit of 10") ||
+		strings.Count(messages, "\n") != 1 {
 		t.Errorf("an inline schema gives the messages %q, want only a refusal", messages)
 	}
 	if _, messages := loadSwagger(t, "api", spec+"{$ref: '#/definitions/A'}}}"); messages != "" {

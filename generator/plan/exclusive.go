@@ -52,8 +52,9 @@ func (b *shapeBuilder) eitherOr(s Shape, schema flatSchema) (own []Member) {
 	}
 	sharesTag := slices.ContainsFunc(slices.Collect(maps.Values(s.Tagged)), func(shapes []string) bool { return len(shapes) > 1 })
 	for i, variant := range variants {
-		required := b.required(variant)
-		j := slices.IndexFunc(required, func(name string) bool { return declarations[name] == 1 })
+		chosen := b.choose(schema, u.variants[i]) // the union may declare a property as readOnly
+		required := b.required(chosen)
+		j := slices.IndexFunc(required, func(name string) bool { return declarations[name] == 1 && slices.Contains(b.required(variant), name) })
 		hasOwnTag := s.Tag != "" && !sharesTag && slices.Contains(required, s.Tag)
 		switch {
 		case !allows(b.types(variant), "object"), hasOwnTag, variant.isClosed(), variant.has("unevaluatedProperties"):
@@ -61,7 +62,7 @@ func (b *shapeBuilder) eitherOr(s Shape, schema flatSchema) (own []Member) {
 		case j < 0:
 			return nil
 		default:
-			own = append(own, Member{required[j], b.addShape(b.choose(schema, u.variants[i]))})
+			own = append(own, Member{required[j], b.addShape(chosen)})
 		}
 	}
 	if len(own) < 2 {

@@ -244,6 +244,17 @@ func TestMutualDependentSchemasAreLimited(t *testing.T) {
 	}
 }
 
+func TestManyShallowConditionsAreAccepted(t *testing.T) {
+	t.Parallel()
+	const inner = "{if: {required: [company]}, then: {required: [vat]}}, {if: {required: [person]}, then: {required: [ssn]}}"
+	var countries strings.Builder
+	for i := range 250 {
+		fmt.Fprintf(&countries, "{if: {properties: {country: {const: c%d}}}, then: {allOf: [%s]}},", i, inner)
+	}
+	body := "requestBody: {content: {application/json: {schema: {type: object, allOf: [" + countries.String() + "]}}}}"
+	mustBuild(t, post("responses: {'204': {description: d}}, "+body), plan.Options{Validate: true})
+}
+
 func TestBuildErrors(t *testing.T) {
 	t.Parallel()
 	const ok = "responses: {'200': {description: d}}"

@@ -64,15 +64,15 @@ type rulesBuilder struct {
 	schema flatSchema
 }
 
-// maxNesting limits the branches inside the branches of one schema, each counted once for every
-// schema that encloses it. A branch needs a shape for each set of enclosing ones, so their number can
-// double with every schema.
-const maxNesting = 200_000
+// A branch needs a shape for each set of enclosing branches, so their number can double with every
+// schema. maxNesting limits those deeper than freeDepth within one schema, each counted once for
+// every schema that encloses it.
+const maxNesting, freeDepth = 200_000, 3
 
 // nesting counts toward maxNesting for the schema at a pointer.
 type nesting struct {
-	at    document.Pointer
-	count int
+	at           document.Pointer
+	depth, count int
 }
 
 // rules returns the rules of a schema without unions, or nil.
@@ -182,8 +182,10 @@ func (r *rulesBuilder) addBranches(part schemaAt, outer *flatSchema) {
 
 // addBranch adds the shape of a branch and returns its name, or "" if it checks nothing new.
 func (r *rulesBuilder) addBranch(outer *flatSchema, at document.Pointer) string {
-	if r.schema.outer != nil {
-		r.outermost.count += len(r.schema.outer.parts)
+	r.outermost.depth++
+	defer func() { r.outermost.depth-- }()
+	if r.outermost.depth > freeDepth {
+		r.outermost.count += len(outer.parts)
 	}
 	if r.outermost.count > maxNesting || r.tangled != "" {
 		r.tangled = cmp.Or(r.tangled, r.outermost.at)

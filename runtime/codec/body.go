@@ -143,14 +143,16 @@ func matchMediaType(contentType string, candidates []string) (mediaType, declare
 }
 
 // selectByParameters returns the candidate of a media type that shares the most parameters with the
-// request, such as a version, or "" if none shares any. The charset doesn't count.
+// request, such as a version, or "" if none shares any. The charset doesn't count, and neither do
+// parameters of text/plain, whose fields would hold unchecked bytes.
 func selectByParameters(mediaType string, sent map[string]string, candidates []string) (selected string) {
 	delete(sent, "charset")
+	if len(sent) == 0 || mediaType == textType {
+		return ""
+	}
+	candidates = slices.DeleteFunc(slices.Clone(candidates), func(candidate string) bool { return baseType(candidate) != mediaType })
 	most := 0
 	for _, candidate := range candidates {
-		if len(sent) == 0 || baseType(candidate) != mediaType {
-			continue
-		}
 		_, declared, _ := mime.ParseMediaType(candidate)
 		shared := 0
 		for name, value := range declared {
@@ -160,7 +162,7 @@ func selectByParameters(mediaType string, sent map[string]string, candidates []s
 				shared -= len(declared)
 			}
 		}
-		if shared > most {
+		if shared > most && len(candidates) > 1 {
 			selected, most = candidate, shared
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/internal/wire/jsonread"
+	"github.com/onceberg/onceberg/internal/wire/pattern"
 	"github.com/onceberg/onceberg/runtime/internal/gotype"
 )
 
@@ -56,8 +57,8 @@ type decoder struct {
 	sizes     map[int]int
 	lowBudget int
 
-	schemaSteps int   // see schemaCheck
-	patternCost int64 // see pattern.MaxCost
+	schemaSteps int // see schemaCheck
+	patterns    pattern.Spent
 
 	block           strings.Builder // see newString
 	optionalStrings []string        // see newOptionalString

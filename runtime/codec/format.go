@@ -74,7 +74,7 @@ var (
 	isTime           = matcher(`^([01]\d|2[0-3]):[0-5]\d:([0-5]\d|60)(\.\d+)?([Zz]|[+-]([01]\d|2[0-3]):[0-5]\d)$`)
 	hasDurationUnits = matcher(`^-?P(\d+W|(\d+Y)?(\d+M)?(\d+D)?(T(\d+H)?(\d+M)?(\d+(\.\d+)?S)?)?)$`)
 	// isGoDuration matches 1h30m0s, and go-swagger's longer units, as in "3 weeks".
-	isGoDuration  = matcher(`^[+-]?(0|( *(\d+\.?\d*|\.\d+) *(?i:[nuµμmshdw][a-z]*))+)$`)
+	isGoDuration  = matcher(`^[+-]?(0|( *(\d+\.?\d*|\.\d+) *(?i:[nuµm]?s|[mhdw]|hr|wk|(nano|micro|milli|sec|min|hour|day|week)[a-z]*))+)$`)
 	hasHostLabels = matcher(`^([[:alnum:]]([[:alnum:]-]{0,61}[[:alnum:]])?\.)+$`)
 	hasScheme     = matcher(`^[[:alpha:]][[:alnum:]+.-]*:`)
 

@@ -112,10 +112,9 @@ func (l Limit) compile() limitCheck {
 // checkPatterns matches a string against the patterns of s.
 func (d *decoder) checkPatterns(s *linkedShape, text []byte) *shapeError {
 	for _, p := range s.patterns {
-		if d.patternCost += p.Cost(len(text)); d.patternCost > pattern.MaxCost {
-			return &shapeError{problem: "is too large to validate: " + p.Limit(), isTooLarge: true}
-		}
-		if !p.Match(text) {
+		if matches, limit := p.Match(text, &d.patterns); limit != "" {
+			return &shapeError{problem: "is too large to validate: " + limit, isTooLarge: true}
+		} else if !matches {
 			return &shapeError{problem: "must match the pattern " + p.Source}
 		}
 	}

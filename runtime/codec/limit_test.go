@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -46,42 +47,33 @@ func TestLimits(t *testing.T) {
 	}
 }
 
+// The costly pattern takes a thousand steps for each byte, which is far over the limit on any machine.
 func TestPatternsHaveALimit(t *testing.T) {
 	t.Parallel()
-	costly := Limit{"pattern", "[a-z0-9]{1,255}@"}
+	costly := Limit{"pattern", "[a-z0-9]{1,1000}@"}
 	shapes := Shapes{
-		"Costly":  {Limits: []Limit{costly}},
-		"Short":   {Limits: []Limit{costly, {"maxLength", "253"}}},
-		"Base64":  {Limits: []Limit{{"pattern", "^[A-Za-z0-9+/]*=*$"}}},
-		"Bounded": {Limits: []Limit{{"pattern", "^.{0,1000}$"}}},
-		"List":    {Items: "Costly"},
-		"Notes":   {Items: "Bounded"},
-		"Union":   {AnyOf: []string{"Costly", "Base64"}},
+		"Costly": {Limits: []Limit{costly}},
+		"Short":  {Limits: []Limit{costly, {"maxLength", "253"}}},
+		"List":   {Items: "Costly"},
+		"Union":  {AnyOf: []string{"Costly", "Short"}},
+		"Upload": {Limits: []Limit{{"pattern", "^data:[a-z]{1,127}/[a-z0-9.+-]{1,127};base64,[A-Za-z0-9+/]+=*$"}}},
 	}
-	text := func(size int) string { return `"a@` + strings.Repeat("a", size-2) + `"` } // matches at once
-	list := func(count, size int) string { return "[" + strings.Repeat(text(size)+",", count-1) + text(size) + "]" }
-	for _, test := range []struct {
-		shape, value string
-		status       int
-		message      string
-	}{
-		{"Costly", text(900_000), 0, ""},
-		{"List", list(20_000, 30), 0, ""},
-		{"Notes", list(600, 1000), 0, ""},
-		{"Costly", text(1_000_000), 413, "the limit for the pattern [a-z0-9]{1,255}@ is 976562 bytes"},
-		{"List", list(20, 100_000), 413, "/9 is too large to validate"},
-		{"Union", text(1_000_000), 413, "is too large to validate"},
-		{"Short", text(1_000_000), 400, "must have at most 253 characters"},
-		{"Base64", text(2_000_000), 400, "must match the pattern"},
-		{"Bounded", text(2_000_000), 400, "must match the pattern"},
-	} {
-		_, err := shapes.check(test.shape, []byte(test.value))
-		if test.status != 0 {
-			wantError(t, test.shape, err, test.status, test.message)
-		} else if err != nil {
-			t.Errorf("%s: check = %v, want nil", test.shape, err)
+	long := `"` + strings.Repeat("a", 20_000_000) + `"`
+	_, err := shapes.check("Short", []byte(long))
+	wantError(t, "maxLength", err, 400, "must have at most 253 characters")
+	many := `["a@` + strings.Repeat("a", 99_000) + `"` + strings.Repeat(`,"`+strings.Repeat("a", 900)+`@"`, 20_000) + "]"
+	for shape, value := range map[string]string{"Union": long, "List": many} {
+		_, err := shapes.check(shape, []byte(value))
+		wantError(t, shape, err, 413, "the limit for matching the pattern [a-z0-9]{1,1000}@ is 1s, plus 500ms for each MB")
+	}
+	synctest.Test(t, func(t *testing.T) { // timed matching has the same results
+		upload := `"data:image/png;base64,` + strings.Repeat("A", 1_000_000)
+		if _, err := shapes.check("Upload", []byte(upload+`=="`)); err != nil {
+			t.Errorf("check of an upload = %v, want nil", err)
 		}
-	}
+		_, err := shapes.check("Upload", []byte(upload+`=!"`))
+		wantError(t, "upload", err, 400, "must match the pattern")
+	})
 }
 
 // Each variant of a union reads the value again. Nested unions must not take exponential time.

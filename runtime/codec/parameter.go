@@ -44,7 +44,8 @@ func (p Parameter) Split(separator string) Parameter {
 }
 
 // SplitDecoded declares that %2C separates the elements of a list in the path or query, unless the
-// list also has a plain comma, a space follows, or it is part of one of the whole values.
+// list also has a plain comma, a space follows, it is part of one of the whole values, or a
+// resulting element would be invalid.
 func (p Parameter) SplitDecoded(whole ...string) Parameter {
 	p.splitsDecoded = true
 	p.whole = whole
@@ -166,6 +167,9 @@ func (p *Parameter) splitDecoded(list string) (elements []string) {
 			if strings.HasPrefix(rest, value+",") {
 				end = max(end, len(value))
 			}
+		}
+		if checkTexts([]string{rest[:end]}, p.shape.orAny().items) != nil {
+			return []string{list}
 		}
 		elements, rest = append(elements, rest[:end]), rest[end+1:]
 	}

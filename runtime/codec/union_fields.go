@@ -57,6 +57,8 @@ func marshalField(field gotype.Field, value reflect.Value) ([]byte, error) {
 		return []byte(field.Const), nil
 	case (field.OmitEmpty || field.OmitNil) && value.IsZero():
 		return nil, nil
+	case field.Type.Kind == gotype.Pointer && field.Type.IsUnset(value):
+		return nil, gotype.CheckUnions(value)
 	}
 	return jsoncodec.Marshal(value.Interface())
 }

@@ -2,6 +2,7 @@ package codec
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"reflect"
@@ -109,7 +110,7 @@ func callOther(other func(string) error, name string) error {
 func Discriminator(union []byte, property string) (string, error) {
 	r := jsonread.New(union)
 	if c := r.Peek(); c != '{' && c != 'n' {
-		return "", errors.New("the union is not an object")
+		return "", cmp.Or(gotype.UnionError(union), errors.New("the union is not an object"))
 	}
 	if !r.Find(property) || r.Peek() == 'n' {
 		return "", nil

@@ -28,6 +28,9 @@ const (
 // SplitDecoded marks a list parameter whose clients may encode the separating commas, as in Swagger's csv.
 const SplitDecoded = "x-onceberg-split-decoded"
 
+// Class holds the x-class of a Swagger schema, which is its discriminator value in go-swagger.
+const Class = "x-onceberg-class"
+
 // GoName holds an operation's x-go-name, if it takes effect.
 const GoName = "x-onceberg-go-name"
 

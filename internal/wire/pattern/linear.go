@@ -1,24 +1,30 @@
 package pattern
 
 import (
+	"bytes"
 	"fmt"
+	"io"
 	"regexp"
 	"regexp/syntax"
-	"slices"
+	"time"
 )
 
-// MaxCost is the most that the patterns of one request may cost. It takes a few seconds at worst,
-// and admits 50 MB of base64 under a simple pattern.
-const MaxCost = 500_000_000
+// Ordinary requests stay within freeSteps, even if every step that a pattern might take is counted,
+// so they don't depend on the clock. Larger ones are timed, because most patterns take far fewer.
+const (
+	freeSteps   = 200_000_000
+	timePerByte = 500 * time.Nanosecond
+	maxOvertime = time.Second
+)
 
 // Linear is a pattern that package regexp supports. Matching takes time in proportion to the text's
-// length, but also to the pattern's size, and {1,255} repeats a part 255 times.
+// length, but at worst also to the pattern's size, in which {1,255} counts 255 times.
 type Linear struct {
-	*regexp.Regexp
 	// Source is the pattern as the spec spells it.
 	Source string
 
-	size int64 // in instructions; zero if the pattern reads a bounded prefix of any text
+	compiled *regexp.Regexp
+	size     int // in instructions
 }
 
 // Compile compiles a spec's pattern.
@@ -29,21 +35,46 @@ func Compile(source string) (*Linear, error) {
 	}
 	tree, _ := syntax.Parse(compiled.String(), syntax.Perl) // regexp.Compile just did the same
 	program, _ := syntax.Compile(tree.Simplify())
-	if program.StartCond()&syntax.EmptyBeginText != 0 && !isUnbounded(tree) {
-		return &Linear{compiled, source, 0}, nil
+	return &Linear{source, compiled, len(program.Inst)}, nil
+}
+
+// Spent is the work that a request's patterns have done.
+type Spent struct {
+	steps    int64
+	overtime time.Duration // beyond timePerByte
+}
+
+// Match reports whether text matches, or describes the limit that stopped it.
+func (l *Linear) Match(text []byte, spent *Spent) (matches bool, limit string) {
+	if steps := spent.steps + int64(len(text))*int64(min(len(text), l.size)); steps <= freeSteps {
+		spent.steps = steps
+		return l.compiled.Match(text), ""
 	}
-	return &Linear{compiled, source, int64(len(program.Inst))}, nil
+	r := &timedReader{Reader: bytes.NewReader(text), start: time.Now(), before: spent.overtime}
+	matches = l.compiled.MatchReader(r)
+	if spent.overtime = max(0, r.overtime()); r.stopped || spent.overtime > maxOvertime {
+		return false, fmt.Sprintf("the limit for matching the pattern %s is %s, plus %s for each MB", l.Source, maxOvertime, timePerByte*1e6)
+	}
+	return matches, ""
 }
 
-func isUnbounded(tree *syntax.Regexp) bool {
-	return tree.Op == syntax.OpStar || tree.Op == syntax.OpPlus || tree.Max < 0 || slices.ContainsFunc(tree.Sub, isUnbounded)
+// timedReader ends its text early once matching has exceeded maxOvertime.
+type timedReader struct {
+	*bytes.Reader
+	start   time.Time
+	before  time.Duration
+	runes   int
+	stopped bool
 }
 
-// Cost estimates the work of matching a text of this length. A short text can't reach all of a large
-// pattern. Unlike a timeout, the result is the same on a busy node.
-func (l *Linear) Cost(length int) int64 { return int64(length) * min(int64(length), l.size) }
+func (r *timedReader) overtime() time.Duration {
+	return r.before + time.Since(r.start) - time.Duration(r.Size()-int64(r.Len()))*timePerByte
+}
 
-// Limit describes MaxCost for a client that exceeded it.
-func (l *Linear) Limit() string {
-	return fmt.Sprintf("the limit for the pattern %s is %d bytes in a request, which its other patterns share", l.Source, MaxCost/max(l.size, 1))
+func (r *timedReader) ReadRune() (c rune, size int, err error) {
+	r.runes++
+	if r.stopped = r.stopped || r.runes%1024 == 0 && r.overtime() > maxOvertime; r.stopped {
+		return 0, 0, io.EOF
+	}
+	return r.Reader.ReadRune() //nolint:wrapcheck // io.EOF
 }

@@ -21,8 +21,9 @@ const (
 // stepTime is roughly how long a step takes.
 const stepTime = 250 * time.Nanosecond
 
-// costPerStep converts the cost of a linear pattern, so that pattern.MaxCost fits a request's steps.
-const costPerStep = 64
+// shortText is the longest string whose linear patterns aren't timed, so that a pause can't fail an
+// ordinary request.
+const shortText = 64
 
 // foreign matches the syntax of Java and Python that regexp2 would read as plain characters.
 var foreign = regexp.MustCompile(`\\[hHRV]|&&\[|\{,\d`)
@@ -40,12 +41,15 @@ func (m *matcher) MatchString(text string) bool { return m.match(text) }
 func (v *validator) compilePattern(source string) (jsonschema.Regexp, error) {
 	if linear, err := pattern.Compile(source); err == nil {
 		return &matcher{source, func(text string) bool {
-			cost := linear.Cost(len(text))
-			if cost > pattern.MaxCost {
-				panic(exceeded(linear.Limit()))
+			start := time.Now()
+			matches, limit := linear.Match([]byte(text), new(pattern.Spent))
+			if limit != "" {
+				panic(exceeded(limit))
 			}
-			v.spendBudget(int(cost / costPerStep))
-			return linear.MatchString(text)
+			if len(text) > shortText {
+				v.spendBudget(int(time.Since(start) / stepTime))
+			}
+			return matches
 		}}, nil
 	}
 	stack := regexp2.OptionMaxBacktrackingStackSize(maxMatchStack / 8)

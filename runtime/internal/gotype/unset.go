@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"reflect"
 	"strconv"
+	"strings"
 )
 
 // ErrUnset is wrapped by the error for a response that lacks a required value.
@@ -15,14 +16,18 @@ var ErrUnset = errors.New("not set")
 const failureMark = '!'
 
 // FailedUnion returns the text of a union that keeps err instead of a value.
-func FailedUnion(err error) []byte { return append([]byte{failureMark}, err.Error()...) }
+func FailedUnion(err error) []byte {
+	return append([]byte{failureMark}, strings.ReplaceAll(err.Error(), errFailed.Error()+": ", "")...) // of nested unions
+}
+
+var errFailed = fmt.Errorf("the union is %w, because a With method failed", ErrUnset)
 
 // UnionError returns the error that a union's text keeps, or nil.
 func UnionError(text []byte) error {
 	if len(text) == 0 || text[0] != failureMark {
 		return nil
 	}
-	return fmt.Errorf("the union is %w, because its With method failed: %s", ErrUnset, text[1:])
+	return fmt.Errorf("%w: %s", errFailed, text[1:])
 }
 
 // CheckUnions returns an error naming the field if v requires or points to a union, or requires raw
@@ -34,9 +39,9 @@ func CheckUnions(v reflect.Value) error {
 	case !found:
 		return nil
 	case pointer == "":
-		return fmt.Errorf("the union %s is %w; call one of its From methods", reflect.Indirect(v).Type().Name(), ErrUnset)
+		return fmt.Errorf("the union %s is %w; call one of its With or From methods", reflect.Indirect(v).Type().Name(), ErrUnset)
 	}
-	return fmt.Errorf("the field %s is %w; if it is a union, call one of its From methods", pointer, ErrUnset)
+	return fmt.Errorf("the field %s is %w; if it is a union, call one of its With or From methods", pointer, ErrUnset)
 }
 
 // IsUnset reports whether v is a union that was never set, or a pointer to such a union.

@@ -7,9 +7,10 @@ paths:
       parameters:
         - {name: Idempotency-Key, in: header, type: string}
         - {name: ids, in: path, required: true, type: array, items: {type: string}}
-        - {name: tags, in: query, type: array, items: {type: string}, maxItems: 3}
+        - {name: tags, in: query, type: array, items: {type: string, pattern: '^.*$'}, maxItems: 3}
         - {name: sort, in: query, type: array, items: {$ref: "#/definitions/Sort"}}
         - {name: points, in: query, type: array, items: {type: string, pattern: '^\d+,\d+$'}}
+        - {name: links, in: query, type: array, items: {type: string, format: uri}}
         - {name: each, in: query, type: array, items: {type: string}, collectionFormat: multi}
         - {name: wait, in: query, type: string, format: duration}
       responses: {"200": {description: The lists, schema: {type: string}}}

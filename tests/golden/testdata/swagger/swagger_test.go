@@ -9,7 +9,7 @@ import (
 
 func TestLists(t *testing.T) {
 	api := API{List: func(_ context.Context, in ListInput) (*string, error) {
-		elements := slices.Concat(in.IDs, in.Tags, in.Points, in.Each)
+		elements := slices.Concat(in.IDs, in.Tags, in.Points, in.Links, in.Each)
 		for _, sort := range in.Sort {
 			elements = append(elements, string(sort))
 		}
@@ -27,6 +27,8 @@ func TestLists(t *testing.T) {
 		"1?sort=name%2Casc":            `"1|name,asc"`,
 		"1?sort=id%2Cname%2Casc%2Casc": `"1|id|name,asc|asc"`,
 		"1?points=1%2C2":               `"1|1,2"`,
+		"1?links=geo:48%2C2":           `"1|geo:48,2"`,
+		"1?wait=5+sandwiches":          "must have the format duration",
 		"1?each=a%2Cb":                 `"1|a,b"`,
 		"1?wait=PT90M":                 "<200>",
 		"1?wait=-1h30m0.5s":            "<200>",
