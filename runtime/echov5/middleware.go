@@ -20,7 +20,6 @@ import (
 // the guard can store the response. With Protect, outer middleware still receives the error unless
 // the guard overrides the response. Without Protect, it sees only the status.
 func Middleware(guard *runtime.Guard, operations []*runtime.Operation) echo.MiddlewareFunc {
-	entry.ExpectRestore()
 	wrap := runtime.Middleware(guard, operations)
 	return func(next echo.HandlerFunc) echo.HandlerFunc {
 		return func(c *echo.Context) error { return serve(c, wrap, next, nil) }

@@ -3,7 +3,6 @@ package entry
 import (
 	"context"
 	"net/http"
-	"sync/atomic"
 )
 
 // ContextName is the key under which a router's own context stores the context of a second pass,
@@ -11,14 +10,6 @@ import (
 const ContextName = "onceberg.context"
 
 type passedKey struct{}
-
-// callsRestore is true once the process has middleware that calls Restore. Such middleware doesn't
-// know which router it will be added to.
-var callsRestore atomic.Bool
-
-// ExpectRestore makes every request take its second pass, without which Restore can't tell whether
-// its context was replaced.
-func ExpectRestore() { callsRestore.Store(true) }
 
 // Restore returns r with the context values of its second pass. Middleware may have replaced the
 // context with a fresh one, in which case the guard would serve the request again and wait on its

@@ -46,7 +46,9 @@ func MarkedContext(r *http.Request, server http.Handler) context.Context {
 	return &marked{Context: r.Context(), point: Point{Server: server, Request: r.Clone(r.Context())}}
 }
 
-func needsPoint(r *http.Request) bool { return !IsRead(r.Method) && Of(r.Context()) == nil }
+func needsPoint(r *http.Request) bool {
+	return r.Method != http.MethodGet && r.Method != http.MethodHead && Of(r.Context()) == nil
+}
 
 // marked combines a context and its point in one allocation.
 type marked struct {
@@ -107,16 +109,14 @@ type Guarded interface {
 }
 
 // SecondPass sends requests through a router again, which lets the router's first middleware wrap
-// the whole router.
+// the whole router. Calling that middleware's next would not do: Echo v4 routes the request that it
+// first received, and so would miss a method or path that e.Pre middleware sets on the guard's copy.
 type SecondPass struct {
 	Router http.Handler
 	// Inner is the middleware that does the work inside the router, and Log is the guard's logger.
 	// Package runtime sets both.
 	Inner func(next http.Handler) http.Handler
 	Log   *slog.Logger
-	// IgnoresReads is true if the outer layer does nothing for GET and HEAD requests, which then
-	// need no second pass; but see ExpectRestore.
-	IgnoresReads bool
 }
 
 // ServeHTTP implements http.Handler.
@@ -159,12 +159,4 @@ func (p *passed) Value(key any) any {
 }
 
 // IsNeeded reports whether r has yet to pass through the outer layer and s.ServeHTTP.
-func (s *SecondPass) IsNeeded(r *http.Request) bool {
-	if s.IgnoresReads && IsRead(r.Method) && !callsRestore.Load() {
-		return false
-	}
-	return r.Context().Value(s) == nil
-}
-
-// IsRead reports whether method is GET or HEAD.
-func IsRead(method string) bool { return method == http.MethodGet || method == http.MethodHead }
+func (s *SecondPass) IsNeeded(r *http.Request) bool { return r.Context().Value(s) == nil }
