@@ -192,8 +192,9 @@ bench: deps ## run the benchmarks in docs/testing.md (slow; needs Linux, Maven a
 
 .PHONY: bench-handlers
 bench-handlers: export GOWORK = off
-bench-handlers: ## benchmark the generated handlers against oapi-codegen and ogen
-	cd tests/speed && go generate . && go test -bench . -cpu 1 -benchtime 30x
+bench-handlers: ## compare the CPU per request with ogen, oapi-codegen and a hand-written key table (needs Linux)
+	@scripts/deps quick
+	cd tests/speed && go generate . && go test -bench . -cpu 1 -benchtime 200x
 
 INTEROP_PACKAGES ?= ./internal/testkit/interop ./cmd/gen/interop ./cmd/proxy/interop ./cmd/server/tests/interop
 

@@ -1,195 +1,123 @@
 package speed
 
 import (
-	"bytes"
-	"fmt"
-	"io"
 	"math/rand/v2"
 	"net/http"
-	"net/http/httptest"
-	"runtime"
-	"slices"
-	"strings"
-	"syscall"
 	"testing"
+	"uuid"
 
-	"github.com/onceberg/onceberg/internal/wire/jsonread"
+	"github.com/jackc/pgx/v5"
+
+	"github.com/onceberg/onceberg/internal/testkit/testdb"
 )
 
-// BenchmarkHandlers reports the CPU time and allocations per request, from the router to the
-// written response. The setups take turns, so that background load affects them equally.
-func BenchmarkHandlers(b *testing.B) {
-	random := rand.New(rand.NewPCG(1, 1))
-	for _, op := range operations() {
+// BenchmarkKeyless reports the server's CPU time for a request whose function does no work.
+func BenchmarkKeyless(b *testing.B) {
+	for _, op := range keylessOperations() {
 		b.Run(op.name, func(b *testing.B) {
-			ours := slices.DeleteFunc(slices.Clone(ourSetups), func(s setup) bool { return s.sendsKeys && op.method == http.MethodGet })
-			setups := slices.Concat(ours, peers)
-			spent, allocated := map[string]float64{}, map[string]float64{}
-			for b.Loop() {
-				// In a fixed order, a setup's time depends on its position by as much as 8%.
-				random.Shuffle(len(setups), func(i, j int) { setups[i], setups[j] = setups[j], setups[i] })
-				for _, s := range setups {
-					microseconds, allocations := op.measure(b, s)
-					spent[s.name] += microseconds
-					allocated[s.name] += allocations
-				}
+			var servers []*server
+			for _, name := range []string{"ogen", "oapi-codegen", "ours"} {
+				s := startServer(b, name, "")
+				checkValidates(b, s, "")
+				servers = append(servers, s)
 			}
-			b.ReportMetric(0, "ns/op")
-			for _, s := range setups {
-				b.ReportMetric(allocated[s.name]/float64(b.N), "allocs/"+s.name)
-				b.ReportMetric(spent[s.name]/float64(b.N), "µs/"+s.name)
-			}
-			for _, s := range ours {
-				for _, peer := range peers {
-					b.ReportMetric(spent[s.name]/spent[peer.name], s.name+"/"+peer.name)
-				}
+			op.measure(b, servers, func() string { return "" })
+			for _, peer := range servers[:2] {
+				b.ReportMetric(servers[2].cpu/peer.cpu, "ours/"+peer.name)
 			}
 		})
 	}
 }
 
-type operation struct {
-	name, method, target string
-	mediaType, request   string
-	response             string // empty for a 204
-	requestsPerTurn      int
-}
+// BenchmarkKeyedInsert reports the CPU time of the server and of PostgreSQL for a request that has
+// a new key and inserts one row.
+func BenchmarkKeyedInsert(b *testing.B) {
+	op := operation{method: http.MethodPost, target: register, request: identifier, response: identifier, requestsPerTurn: 8}
+	newKey := func() string { return uuid.NewV7().String() }
+	var servers []*server
+	for _, name := range []string{"hand-written", "pgx", "pgdriver"} {
+		dsn := testdb.Postgres(b).Database(b)
+		db, err := pgx.Connect(b.Context(), dsn)
+		check(b, err)
+		defer db.Close(b.Context())
+		_, err = db.Exec(b.Context(), createTables)
+		check(b, err)
 
-// operations returns four small requests, two with 2 kB of JSON in each direction, and one with
-// 20 kB.
-func operations() []operation {
-	const (
-		json, form = "application/json", "application/x-www-form-urlencoded"
-		tables     = "/v1/namespaces/sales/tables"
-		identifier = `{"namespace":"sales","name":"orders","version":100}`
-		owner      = `{"name":"Data Platform","team":"analytics","level":3}`
-	)
-	table, commit := bodies(18)
-	wideTable, wideCommit := bodies(200)
-	return []operation{
-		{"smallGET", http.MethodGet, tables + "?pageToken=orders&pageSize=100", "", "", identifier, 5000},
-		{"smallPOST", http.MethodPost, "/v1/rename", json, identifier, identifier, 3000},
-		{"smallForm", http.MethodPost, "/v1/owner", form, "name=Data+Platform&team=analytics&level=3", owner, 3000},
-		{"smallDELETE", http.MethodDelete, tables + "/orders", "", "", "", 3000},
-		{"createTable", http.MethodPost, tables + "?stage=false", json, table, table, 1000},
-		{"updateTable", http.MethodPost, tables + "/orders", json, commit, table, 1000},
-		{"updateWideTable", http.MethodPost, tables + "/orders", json, wideCommit, wideTable, 100},
+		s := startServer(b, name, dsn)
+		s.db = db
+		checkValidates(b, s, newKey())
+		key := newKey()
+		op.mustSucceed(b, s, key, false)
+		op.mustSucceed(b, s, key, true)
+		servers = append(servers, s)
 	}
-}
 
-// bodies returns a table, and the commit that results in that table.
-func bodies(columnCount int) (table, commit string) {
-	columns := repeat(columnCount, `{"id":%[1]d,"name":"column_%[1]d","type":"string","required":true,"doc":"The meaning of column %[1]d"}`)
-	properties := repeat(8, `"write.parquet.setting-%[1]d":"value number %[1]d"`)
-	table = fmt.Sprintf(`{"name":"orders","columns":[%s],"properties":{%s}}`, columns, properties)
-	commit = fmt.Sprintf(`{"updates":[{"action":"add-schema","columns":[%s]},{"action":"set-properties","updates":{%s}}]}`, columns, properties)
-	return table, commit
-}
+	op.measure(b, servers, newKey)
 
-func repeat(count int, format string) string {
-	var parts []string
-	for i := range count {
-		parts = append(parts, fmt.Sprintf(format, i+1))
-	}
-	return strings.Join(parts, ",")
-}
-
-// prepare returns a function that sends the request with an optional key, and the writer that
-// receives the response.
-func (op operation) prepare(handler http.Handler) (send func(key string), w *responseWriter) {
-	r := httptest.NewRequest(op.method, op.target, strings.NewReader(op.request))
-	if op.mediaType != "" {
-		r.Header.Set("Content-Type", op.mediaType)
-	}
-	w = &responseWriter{header: http.Header{}}
-	return func(key string) {
-		w.Reset()
-		clear(w.header)
-		if key != "" {
-			r.Header.Set("Idempotency-Key", key)
+	for i, s := range servers {
+		var rows int
+		check(b, s.db.QueryRow(b.Context(), "SELECT count(*) FROM tables").Scan(&rows))
+		if want := 1 + (warmUpRounds+b.N)*op.requestsPerTurn; rows != want {
+			b.Fatalf("%s inserted %d rows, want %d", s.name, rows, want)
 		}
-		r.Form, r.PostForm = nil, nil // or a server would parse the form only once
-		r.Body = http.NoBody
-		if op.request != "" {
-			r.Body = io.NopCloser(strings.NewReader(op.request))
-		}
-		handler.ServeHTTP(w, r)
-	}, w
-}
-
-// measure runs one turn on a new server, checks the results, and returns the cost per request.
-func (op operation) measure(b *testing.B, s setup) (microseconds, allocations float64) {
-	server := s.start(b)
-	defer server.stop(b)
-	keys := make([]string, 1+op.requestsPerTurn)
-	if s.sendsKeys {
-		for i := range keys {
-			keys[i] = fmt.Sprintf("00000000-0000-7000-8000-%012d", i)
+		b.ReportMetric(s.databaseCPU, "db-µs/"+s.name)
+		if i > 0 {
+			b.ReportMetric(s.databaseCPU/servers[0].databaseCPU, "db-"+s.name+"/hand-written")
+			b.ReportMetric(s.cpu/servers[0].cpu, s.name+"/hand-written")
 		}
 	}
-	send, w := op.prepare(server.handler)
+}
 
-	// The collector's pace depends on the live heap that it last saw, which must not include the
-	// previous turn's records or pooled buffers. Emptying a sync.Pool takes two collections.
-	runtime.GC()
-	runtime.GC()
-	send(keys[0]) // warms up the new server
+// warmUpRounds lets the servers grow their heaps, and PostgreSQL settle on its plans.
+const warmUpRounds = 15
 
-	allocationsBefore := allocationCount()
-	start := cpuMicroseconds(b)
-	for _, key := range keys[1:] {
-		send(key)
-	}
-	microseconds = cpuMicroseconds(b) - start
-	allocations = allocationCount() - allocationsBefore
-
-	op.checkResponse(b, s, w)
-	if s.sendsKeys {
-		if got := server.records.Len(); got != len(keys) {
-			b.Fatalf("%s stored %d records, want %d", s.name, got, len(keys))
-		}
-		send(keys[1])
-		op.checkResponse(b, s, w)
-		if w.header.Get("Idempotency-Replayed") != "true" {
-			b.Fatalf("%s ran a retry instead of replaying the stored response", s.name)
+// measure sends one request at a time and sets each server's CPU times. The servers take turns, so
+// that background load affects them equally. Their clocks keep running between turns, which
+// includes any work that they put off until after a response.
+func (op operation) measure(b *testing.B, servers []*server, newKey func() string) {
+	random := rand.New(rand.NewPCG(1, 1))
+	round := func() {
+		// In a fixed order, a server's time depends on its position.
+		for _, i := range random.Perm(len(servers)) {
+			for range op.requestsPerTurn {
+				op.mustSucceed(b, servers[i], newKey(), false)
+			}
 		}
 	}
-	requests := float64(op.requestsPerTurn)
-	return microseconds / requests, allocations / requests
-}
-
-func (op operation) checkResponse(b *testing.B, s setup, w *responseWriter) {
-	got, _ := jsonread.AppendCanonical(nil, w.Bytes())
-	want, _ := jsonread.AppendCanonical(nil, []byte(op.response))
-	status := http.StatusOK
-	if op.response == "" {
-		status = http.StatusNoContent
+	for range warmUpRounds {
+		round()
 	}
-	if w.status != status || !bytes.Equal(got, want) {
-		b.Fatalf("%s returned %d %s, want %d %s", s.name, w.status, w.Bytes(), status, op.response)
+	before := map[int]float64{}
+	for _, s := range servers {
+		for _, pid := range append(s.backends(b), s.pid) {
+			before[pid] = cpuMicroseconds(b, pid)
+		}
+	}
+
+	for b.Loop() {
+		round()
+	}
+
+	perRequest := func(pid int) float64 {
+		defer delete(before, pid)
+		return (cpuMicroseconds(b, pid) - before[pid]) / float64(b.N*op.requestsPerTurn)
+	}
+	b.ReportMetric(0, "ns/op")
+	for _, s := range servers {
+		s.cpu = perRequest(s.pid)
+		b.ReportMetric(s.cpu, "µs/"+s.name)
+		for _, pid := range s.backends(b) {
+			s.databaseCPU += perRequest(pid)
+		}
+	}
+	if len(before) > 0 {
+		b.Fatal("a server closed a database connection, so its backend's CPU time is lost")
 	}
 }
 
-func allocationCount() float64 {
-	var stats runtime.MemStats
-	runtime.ReadMemStats(&stats)
-	return float64(stats.Mallocs)
-}
-
-func cpuMicroseconds(b *testing.B) float64 {
-	var usage syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
+func check(b *testing.B, err error) {
+	b.Helper()
+	if err != nil {
 		b.Fatal(err)
 	}
-	return float64(usage.Utime.Nano()+usage.Stime.Nano()) / 1000
 }
-
-// responseWriter is cheaper than httptest's recorder, whose overhead would hide the differences.
-type responseWriter struct {
-	bytes.Buffer
-	header http.Header
-	status int
-}
-
-func (w *responseWriter) Header() http.Header    { return w.header }
-func (w *responseWriter) WriteHeader(status int) { w.status = status }
