@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/onceberg/onceberg/internal/wire/buffered"
 	"github.com/onceberg/onceberg/internal/wire/jsonread"
 )
 
@@ -61,7 +62,8 @@ func readResponse(response *http.Response, limit int64, classify func(a *attempt
 	if !isSuccess(status) {
 		limit = max(limit, maxErrorSize)
 	}
-	text, err := io.ReadAll(io.LimitReader(body, limit))
+	head, err := buffered.Read(response, limit)
+	text := head.Bytes()
 	if err != nil {
 		_ = body.Close()
 		a = attempt{err: fmt.Errorf("incomplete response with status %d: %w", status, err), retry: true, mayHaveApplied: true}
@@ -72,9 +74,9 @@ func readResponse(response *http.Response, limit int64, classify func(a *attempt
 	}
 	if int64(len(text)) < limit {
 		_ = body.Close()
-		response.Body = io.NopCloser(bytes.NewReader(text))
+		response.Body = head
 	} else {
-		response.Body = streamedBody{io.MultiReader(bytes.NewReader(text), body), body.Close}
+		response.Body = streamedBody{io.MultiReader(head, body), body.Close}
 	}
 
 	classify(&a, text)
@@ -90,7 +92,7 @@ func readResponse(response *http.Response, limit int64, classify func(a *attempt
 func (a *attempt) classify(text []byte, mayHaveApplied bool) {
 	status := a.response.StatusCode
 	if isSuccess(status) {
-		if _, large := a.response.Body.(streamedBody); !large && !isCatalogBody(a.response, text) {
+		if body, isWhole := a.response.Body.(*buffered.Body); isWhole && !isCatalogBody(a.response, body) {
 			a.err = &StatusError{Status: status, Unrecognized: true}
 			a.retry = true
 			a.mayHaveApplied = true
@@ -230,9 +232,10 @@ func isInProgressType(errorType string) bool {
 
 // isCatalogBody reports whether a successful response's body is JSON or empty, as a catalog's would
 // be. Compressed bodies are not checked.
-func isCatalogBody(response *http.Response, text []byte) bool {
-	if len(bytes.TrimSpace(text)) > 0 {
-		return response.Header.Get("Content-Encoding") != "" || jsonread.ValidStandard(text)
+func isCatalogBody(response *http.Response, body *buffered.Body) bool {
+	if text := body.Bytes(); len(bytes.TrimSpace(text)) > 0 {
+		// Fields validates an object, and saves the proxy from parsing it again.
+		return response.Header.Get("Content-Encoding") != "" || body.Fields() != nil || jsonread.ValidStandard(text)
 	}
 	// If the body is delimited by closing the connection, an empty JSON body means truncation.
 	hasMarkedEnd := response.ContentLength >= 0 || len(response.TransferEncoding) > 0 || response.Uncompressed

@@ -88,7 +88,8 @@ func (t *Transport) findMutation(r *http.Request) (best match, ok bool) {
 		}
 		server := origin(r) + path[:i]
 		for _, route := range t.routes {
-			if route.op.Method != r.Method {
+			// The text after the last parameter rules out most routes faster than their patterns do.
+			if route.op.Method != r.Method || !strings.HasSuffix(path, route.op.Path[strings.LastIndexByte(route.op.Path, '}')+1:]) {
 				continue
 			}
 			groups := route.pattern.FindStringSubmatch(path[i:])

@@ -1,18 +1,22 @@
 package main
 
 import (
+	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httputil"
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/onceberg/onceberg/client"
+	"github.com/onceberg/onceberg/internal/metadata/metadatatest"
 	"github.com/onceberg/onceberg/internal/proxy"
 	"github.com/onceberg/onceberg/internal/version"
 )
@@ -214,37 +218,81 @@ func TestCommandLine(t *testing.T) {
 	}
 }
 
-// BenchmarkLatency sends commits to a catalog that responds at once, directly and through the proxy in turn.
+// The proxy reuses the memory of responses, both those that it rewrites and those that it doesn't.
+func TestConcurrentResponsesStayApart(t *testing.T) {
+	t.Parallel()
+	bodyFor := func(name, uri string) string {
+		body := `{"config":{` + uri + `},"metadata":"` + strings.Repeat(name, 50_000) + `"`
+		if len(name)%2 == 0 {
+			body += `,"signer":1`
+		}
+		return body + "}"
+	}
+	catalog := serveInMemory(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		io.WriteString(w, bodyFor(r.URL.RawQuery, ""))
+	}))
+	url := startProxy(t, catalog)
+	var group sync.WaitGroup
+	for engine := range 8 {
+		group.Go(func() {
+			for n := range 20 {
+				name, uri := fmt.Sprint(engine, "-", n), ""
+				if len(name)%2 == 0 {
+					uri = `"uri":"` + catalog + `"`
+				}
+				if got, _ := send(t, "GET", url+tablePath+"?"+name, ""); got.body != bodyFor(name, uri) {
+					t.Errorf("load %s returned %d: %.100s", name, got.status, got.body)
+				}
+			}
+		})
+	}
+	group.Wait()
+}
+
+// BenchmarkLatency sends loads and commits to a catalog that responds at once: directly, through a
+// plain ReverseProxy and through the proxy, in turn.
 //
 //	go test ./cmd/proxy -run '^$' -bench Latency
 //
-// On two cores of a virtual AMD EPYC, the proxy adds 0.2 ms to the median commit with 4 KiB of
-// metadata. Large tables take longer, because the proxy checks the whole response before forwarding
-// it.
+// In its own process, the proxy takes 1.5 to 3 times ReverseProxy's CPU for 0.1 to 1 MB of metadata,
+// and up to 4 times if it rewrites storage credentials. The largest extra cost is validating the
+// JSON, so that a truncated response never reaches the engine. For that, it also decompresses a gzip
+// response, which ReverseProxy can pass on.
 func BenchmarkLatency(b *testing.B) {
-	for name, size := range map[string]int{"4KiB": 4 << 10, "1MiB": 1 << 20} {
-		b.Run(name, func(b *testing.B) {
-			one := snapshot(10, "null")
-			metadata := table(slices.Repeat([]string{one}, size/len(one))...).body
-			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				io.WriteString(w, map[string]string{"GET": "{}", "POST": metadata}[r.Method])
-			}))
-			defer server.Close()
-			urls, times := []string{server.URL, startProxyOn(b, sockets, server.URL)}, [2][]time.Duration{}
-			for id := 20; b.Loop(); id++ {
-				for i, url := range urls {
-					start := time.Now()
-					if got, _ := sendOn(b, engineSockets, "POST", url+tablePath, appendCommit(id, "10")); got.status != 200 {
-						b.Fatalf("commit returned %v, want 200", got)
+	for _, size := range []int{4_000, 100_000, 1_000_000} {
+		metadata := `{"metadata-location":"m.json","metadata":` + string(metadatatest.WithSnapshots("s3://lake/t", 2, size/620)) + "}"
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			io.Copy(io.Discard, r.Body)
+			w.Header().Set("Content-Type", "application/json")
+			io.WriteString(w, map[bool]string{false: "{}", true: metadata}[r.URL.Path == tablePath])
+		}))
+		b.Cleanup(server.Close)
+		forward := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: server.Listener.Addr().String()})
+		plain := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			http.NewResponseController(w).EnableFullDuplex() // or a fast response may abort the request's body
+			forward.ServeHTTP(w, r)
+		}))
+		b.Cleanup(plain.Close)
+		for _, method := range []string{"GET", "POST"} {
+			b.Run(fmt.Sprintf("%s/%dkB", method, size/1000), func(b *testing.B) {
+				urls, times := []string{server.URL, plain.URL, startProxyOn(b, sockets, server.URL)}, [3][]time.Duration{}
+				for id := 20; b.Loop(); id++ {
+					body := map[string]string{"POST": appendCommit(id, "10")}[method]
+					for i, url := range urls {
+						start := time.Now()
+						if got, _ := sendOn(b, engineSockets, method, url+tablePath, body); got.status != 200 {
+							b.Fatalf("%s returned %v, want 200", method, got)
+						}
+						times[i] = append(times[i], time.Since(start))
 					}
-					times[i] = append(times[i], time.Since(start))
 				}
-			}
-			for i, unit := range []string{"direct-median-µs", "proxy-median-µs"} {
-				slices.Sort(times[i])
-				b.ReportMetric(float64(times[i][len(times[i])/2].Microseconds()), unit)
-			}
-		})
+				for i, unit := range []string{"direct-median-µs", "ReverseProxy-median-µs", "proxy-median-µs"} {
+					slices.Sort(times[i])
+					b.ReportMetric(float64(times[i][len(times[i])/2].Microseconds()), unit)
+				}
+			})
+		}
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/onceberg/onceberg/internal/wire/buffered"
 	"github.com/onceberg/onceberg/internal/wire/jsonread"
 )
 
@@ -19,8 +20,6 @@ const (
 	refreshSuffix = "refresh-credentials-endpoint" // for S3, Google Cloud Storage and Azure
 	// maxTableSize limits the memory used for a response. Larger responses pass through unchanged.
 	maxTableSize = 1 << 30
-	// maxReservedSize limits how much is preallocated on the strength of Content-Length alone.
-	maxReservedSize = 32 << 20
 )
 
 // object is a JSON object whose values are kept as raw JSON.
@@ -50,31 +49,40 @@ func encode[T string | object | []object](value T) json.RawMessage {
 // catalog.
 func callsCatalog(text []byte) bool {
 	return slices.ContainsFunc([]string{refreshSuffix, "storage-credentials", "remote-signing", "signer"}, func(word string) bool {
-		return bytes.Contains(text, []byte(word))
+		// bytes.Index stops at every occurrence of its first byte, so start from a letter that is rare
+		// in metadata.
+		at := max(strings.IndexAny(word, "gh"), 0)
+		for end := 0; ; end++ {
+			i := bytes.Index(text[end:], []byte(word[at:]))
+			if i < 0 {
+				return false
+			}
+			if end += i; bytes.HasSuffix(text[:end], []byte(word[:at])) {
+				return true
+			}
+		}
 	})
 }
 
 // rewriteStorageSettings inserts the catalog's real URL into the settings of a table, scan or
 // credential. Engines don't send commits to that URL.
 func (p *Handler) rewriteStorageSettings(response *http.Response) error {
-	var buffer bytes.Buffer
-	buffer.Grow(int(min(max(response.ContentLength, 0), maxReservedSize)) + bytes.MinRead)
-	size, err := buffer.ReadFrom(io.LimitReader(response.Body, maxTableSize))
-	if err != nil {
-		return fmt.Errorf("reading the catalog's response: %w", err)
-	}
-	var body object
-	mayCallCatalog := p.configCallsCatalog.Load() || callsCatalog(buffer.Bytes())
-	if mayCallCatalog && size < maxTableSize {
-		body = jsonread.SplitObject[json.RawMessage](jsonread.NewStandard(buffer.Bytes()))
-	}
-	if body == nil {
+	text, isBuffered := response.Body.(*buffered.Body)
+	if !isBuffered {
+		var err error
+		if text, err = buffered.Read(response, maxTableSize); err != nil {
+			return fmt.Errorf("reading the catalog's response: %w", err)
+		}
 		response.Body = struct {
 			io.Reader
 			io.Closer
-		}{io.MultiReader(&buffer, response.Body), response.Body}
+		}{io.MultiReader(text, response.Body), response.Body}
+	}
+	mayCallCatalog := p.configCallsCatalog.Load() || callsCatalog(text.Bytes())
+	if !mayCallCatalog || text.Size() >= maxTableSize || text.Fields() == nil {
 		return nil
 	}
+	body := object(text.Fields())
 	uri := p.catalog.String()
 	if body["metadata"] != nil {
 		uri = setURI(body, uri)
