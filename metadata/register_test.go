@@ -289,8 +289,8 @@ func TestRegisterRejectsInvalidCalls(t *testing.T) {
 }
 
 // BenchmarkRegisteredUpdate compares a registered update with a standard one, on 1 MB of metadata.
-// On one shared core of an AMD EPYC, the standard one takes 0.3 ms and allocates 1.1 MB. The
-// registered one takes 24 ms and allocates 11 MB; validating the result is 70% of that time.
+// On a cached table, it takes about 3 times as long. The first one after a node has read the file
+// validates every snapshot, and takes about 5 times as long as a standard one that reads it.
 //
 //	go test ./metadata -run '^$' -bench RegisteredUpdate -cpu 1
 func BenchmarkRegisteredUpdate(b *testing.B) {
@@ -299,12 +299,18 @@ func BenchmarkRegisteredUpdate(b *testing.B) {
 		{"standard", `{"action":"set-properties","updates":{"label":"a"}}`},
 		{"registered", `{"action":"put","fields":{"label":"a"}}`},
 	} {
-		b.Run(c[0], func(b *testing.B) {
+		b.Run("cached/"+c[0], func(b *testing.B) {
 			b.ReportAllocs()
+			must(commitOf("%s", c[1]).Apply(b.Context(), table))
 			for b.Loop() {
 				must(commitOf("%s", c[1]).Apply(b.Context(), table))
 			}
 			b.ReportMetric(float64(len(table.JSON())), "metadata-bytes")
+		})
+		b.Run("read/"+c[0], func(b *testing.B) {
+			for b.Loop() {
+				must(commitOf("%s", c[1]).Apply(b.Context(), must(readerOf(table.JSON()).LoadTable(b.Context(), "f"))))
+			}
 		})
 	}
 }

@@ -19,10 +19,10 @@ type Extension func(step, metadata map[string]rawjson.Value) error
 
 // Editable is the state of a table or view, as an [Extension] sees it.
 type Editable interface {
-	// Text returns the metadata as the updates so far have left it.
-	Text() rawjson.Value
-	// Edit replaces the metadata with text, which has the same fixedFields.
-	Edit(text rawjson.Value) error
+	// Fields returns the metadata as the updates so far have left it.
+	Fields() (*rawjson.Object, error)
+	// Edit replaces the metadata with object, which has the same fixedFields. It may modify object.
+	Edit(object *rawjson.Object) error
 }
 
 var (
@@ -65,7 +65,7 @@ func (e Extension) apply(name string, isUpdate bool, step *rawjson.Object, s Edi
 			err = bug(fmt.Errorf("the function registered for %s panicked: %v\n%s", name, cause, debug.Stack()))
 		}
 	}()
-	object, err := rawjson.SplitObject(s.Text())
+	object, err := s.Fields()
 	if err != nil {
 		return err
 	}
@@ -83,7 +83,7 @@ func (e Extension) apply(name string, isUpdate bool, step *rawjson.Object, s Edi
 
 	isChanged, err := storeFields(object, fields)
 	if err == nil && isChanged {
-		err = s.Edit(object.Text())
+		err = s.Edit(object)
 	}
 	if err != nil {
 		return bug(fmt.Errorf("invalid result of the function registered for %s: %w", name, err))

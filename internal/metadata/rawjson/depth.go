@@ -21,7 +21,20 @@ var errTooDeep = errors.New("the JSON is nested too deeply for its size")
 // checkNesting returns an error if text is nested so deeply that iceberg-go would take too long to
 // read it.
 func checkNesting(text Value) error {
-	sum := 0 // summing the lengths of all arrays and objects sums the depths of all bytes
+	if sumOfDepths(text) > minDepthLimit+depthPerByte*len(text) || TypeDepth(text) > MaxTypeDepth {
+		return errTooDeep
+	}
+	return nil
+}
+
+// IsShallow reports whether a value inside depth arrays and objects adds no more to its document's
+// nesting than [Check] allows for its size.
+func IsShallow(text Value, depth int) bool {
+	return sumOfDepths(text) <= (depthPerByte-depth)*len(text)
+}
+
+// sumOfDepths sums the depths of all bytes, by summing the lengths of all arrays and objects.
+func sumOfDepths(text Value) (sum int) {
 	r := jsonread.NewLenient(text)
 	for token := r.Token(); token != nil; token = r.Token() {
 		switch token[0] {
@@ -31,10 +44,7 @@ func checkNesting(text Value) error {
 			sum += r.Offset()
 		}
 	}
-	if sum > minDepthLimit+depthPerByte*len(text) || TypeDepth(text) > MaxTypeDepth {
-		return errTooDeep
-	}
-	return nil
+	return sum
 }
 
 // TypeDepth returns how deeply the types in a schema are nested, counting one level per struct,

@@ -133,7 +133,11 @@ func OfInt[N ~int | ~int64](n N) Value { return strconv.AppendInt(nil, int64(n),
 
 // OfArray returns elements as a JSON array.
 func OfArray(elements []Value) Value {
-	text := Value{'['}
+	size := len("[]")
+	for _, element := range elements {
+		size += len(element) + len(",")
+	}
+	text := append(make(Value, 0, size), '[')
 	for i, element := range elements {
 		if i > 0 {
 			text = append(text, ',')

@@ -2,6 +2,7 @@ package tables
 
 import (
 	"sync"
+	"sync/atomic"
 
 	"github.com/onceberg/onceberg/internal/metadata"
 	"github.com/onceberg/onceberg/internal/metadata/rawjson"
@@ -16,7 +17,8 @@ type index struct {
 	content *content
 	err     error
 
-	uncountedColumns int // as in content
+	uncountedColumns int                            // as in content
+	checked          atomic.Pointer[checkedHistory] // nil until this or an earlier version has had a full check
 
 	checksumOnce sync.Once
 	checksum     uint64

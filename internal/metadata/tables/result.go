@@ -36,8 +36,10 @@ func (s *state) buildResult(current *Table) (*Result, error) {
 		return nil, err
 	}
 	result.Table = s.toTable(location)
+	current.shareChecked(result.Table)
 	if s.NeedsFullCheck {
-		_, err = ParseFile(location, result.Table.Metadata)
+		err = result.Table.checkResult()
+		result.Table.shareChecked(current) // the result may never be stored
 	}
 	return result, err
 }

@@ -215,12 +215,25 @@ func (s *state) writeFields() {
 	}
 }
 
-// Text implements [metadata.Editable].
-func (s *state) Text() rawjson.Value { return s.newState().toTable("").Metadata }
+// Fields implements [metadata.Editable]. It adds the snapshots and their log last, to avoid parsing
+// them.
+func (s *state) Fields() (*rawjson.Object, error) {
+	c := s.content
+	c.snapshots, c.snapshotLog = &metadata.List[int64]{}, &metadata.List[int64]{}
+	object, err := rawjson.SplitObject(c.newState().toTable("").Metadata)
+	if err == nil {
+		object.Set("snapshots", s.snapshots.Text(nil))
+		object.Set("snapshot-log", s.snapshotLog.Text(nil))
+	}
+	return object, err
+}
 
 // Edit implements [metadata.Editable].
-func (s *state) Edit(text rawjson.Value) error {
-	next, err := readState(text)
+func (s *state) Edit(object *rawjson.Object) error {
+	// These fields can't have changed, and toTable writes them from the state's lists.
+	object.Set("snapshots", rawjson.OfArray(nil))
+	object.Set("snapshot-log", rawjson.OfArray(nil))
+	next, err := readState(object.Text())
 	if err != nil {
 		return err
 	}

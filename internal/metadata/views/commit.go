@@ -228,9 +228,12 @@ func (s *state) buildView(previous *View, uuid string) (*View, error) {
 	return &View{location, s.Text()}, nil
 }
 
+// Fields implements [metadata.Editable].
+func (s *state) Fields() (*rawjson.Object, error) { return rawjson.SplitObject(s.Text()) }
+
 // Edit implements [metadata.Editable].
-func (s *state) Edit(text rawjson.Value) error {
-	next, err := readState(text)
+func (s *state) Edit(object *rawjson.Object) error {
+	next, err := readState(object.Text())
 	if err != nil {
 		return err
 	}
@@ -241,7 +244,7 @@ func (s *state) Edit(text rawjson.Value) error {
 	return s.Adopt(next.State, schema)
 }
 
-// Text implements [metadata.Editable].
+// Text returns the metadata as the updates so far have left it.
 func (s *state) Text() rawjson.Value {
 	s.Object.SetIfDifferent("view-uuid", rawjson.OfString(s.UUID))
 	s.Object.SetIfDifferent("location", rawjson.OfString(s.Location))
