@@ -123,7 +123,7 @@ func (d *Document) addImplicitMapping(base string, subtypes map[string][]string)
 		if len(values) == 0 {
 			values = []string{own[name]}
 		}
-		for _, value := range append(d.classOf(name, property, taken), values...) {
+		for _, value := range append(d.classOf(name, base, property, taken), values...) {
 			mapping.Set(value, NewString(SchemaPointer(name).Ref()))
 		}
 	}
@@ -134,11 +134,11 @@ func (d *Document) addImplicitMapping(base string, subtypes map[string][]string)
 	}
 }
 
-// classOf returns a schema's x-class, unless it declares another value, forbids this one, or it is
-// taken. The name stays valid beside it, because only go-swagger's clients know the extension.
-func (d *Document) classOf(name, property string, taken []string) []string {
+// classOf returns a schema's x-class, unless it declares another value, its base forbids this one, or
+// it is taken. The name stays valid beside it, because only go-swagger's clients know the extension.
+func (d *Document) classOf(name, base, property string, taken []string) []string {
 	schema := d.Lookup(SchemaPointer(name))
-	allowed := d.allowedStrings(schema, property)
+	allowed := d.allowedStrings(d.Lookup(SchemaPointer(base)), property)
 	return slices.DeleteFunc(schema.Get(extension.Class).Strings(), func(class string) bool {
 		return declaredValue(schema, property) != "" || slices.Contains(taken, class) || len(allowed) > 0 && !slices.Contains(allowed, class)
 	})

@@ -119,6 +119,14 @@ func TestSwaggerConversion(t *testing.T) {
 				`"B":"#/components/schemas/B"}},"properties":{"d":{"type":"string","format":"swagger-duration"}}}`,
 		},
 		{
+			name: "an x-class that the base forbids, or that has another value beside it",
+			source: inSwagger("", "definitions: {A: {discriminator: z, properties: {z: {enum: [B, c, d]}}},\n"+
+				"  B: {x-class: b, allOf: [$ref: '#/definitions/A']},\n"+
+				"  C: {x-class: d, x-ms-discriminator-value: c, allOf: [$ref: '#/definitions/A']}}"),
+			at:   "/components/schemas/A/discriminator/mapping",
+			want: `{"d":"#/components/schemas/A","B":"#/components/schemas/B","c":"#/components/schemas/C"}`,
+		},
+		{
 			name:   "a $ref into a response",
 			source: inSwagger("", "definitions: {A: {$ref: '#/responses/r/schema'}}\nresponses: {r: {schema: {type: integer}}}"),
 			at:     "/components/schemas/responses_r_schema", want: `{"type":"integer"}`,
