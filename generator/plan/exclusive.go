@@ -54,7 +54,8 @@ func (b *shapeBuilder) eitherOr(s Shape, schema flatSchema) (own []Member) {
 	for i, variant := range variants {
 		chosen := b.choose(schema, u.variants[i]) // the union may declare a property as readOnly
 		required := b.required(chosen)
-		j := slices.IndexFunc(required, func(name string) bool { return declarations[name] == 1 && slices.Contains(b.required(variant), name) })
+		isOwn := func(name string) bool { return declarations[name] == 1 && slices.Contains(b.required(variant), name) }
+		j := slices.IndexFunc(required, isOwn)
 		hasOwnTag := s.Tag != "" && !sharesTag && slices.Contains(required, s.Tag)
 		switch {
 		case !allows(b.types(variant), "object"), hasOwnTag, variant.isClosed(), variant.has("unevaluatedProperties"):

@@ -231,8 +231,8 @@ func TestMutualDependentSchemasAreLimited(t *testing.T) {
 		for i := range count {
 			schemas += fmt.Sprintf("S%d: {dependentSchemas: {%s}},", i, dependents)
 		}
-		return post("responses: {'204': {description: d}}, requestBody: {content: {application/json: {schema: {$ref: '#/components/schemas/S0'}}}}") +
-			"components: {schemas: {" + schemas + "}}"
+		const body = "requestBody: {content: {application/json: {schema: {$ref: '#/components/schemas/S0'}}}}"
+		return post("responses: {'204': {description: d}}, "+body) + "components: {schemas: {" + schemas + "}}"
 	}
 	mustBuild(t, spec(5), plan.Options{Validate: true})
 	mustBuild(t, spec(16), plan.Options{Validate: true, Raw: []string{"S0"}})

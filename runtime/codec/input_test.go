@@ -36,7 +36,8 @@ func readAllInput(r *Request) allInput {
 	return allInput{
 		r.Path("count").Required[int64](), r.Path("names").Required[[]string](), r.Query("text").Optional[string](),
 		r.Query("size").Optional[int32](), r.Query("flag").Optional[bool](), r.Query("ratio").Optional[float64](),
-		r.Query("each").OptionalList[int64](), r.Query("joined").Split(",").OptionalList[string](), r.Query("filter").JSON().Optional[item](),
+		r.Query("each").OptionalList[int64](), r.Query("joined").Split(",").OptionalList[string](),
+		r.Query("filter").JSON().Optional[item](),
 		r.Header("x-list").OptionalList[string](), r.Header("X-Line").Optional[string](), r.Cookie("session").Optional[string](),
 		r.Query("exact").Optional[json.Number](),
 	}
@@ -183,7 +184,8 @@ func TestListOfNullableElements(t *testing.T) {
 		"size=&kind=":    "[] []",
 	} {
 		request := NewRequest(httptest.NewRequest(http.MethodGet, "/?"+query, nil), checker)
-		sizes, _ := json.Marshal(append([]nullable.Nullable[int]{}, request.Query("size").Check("sizes").OptionalList[nullable.Nullable[int]]()...))
+		sizes, _ := json.Marshal(append([]nullable.Nullable[int]{},
+			request.Query("size").Check("sizes").OptionalList[nullable.Nullable[int]]()...))
 		kinds, _ := json.Marshal(append([]nullable.Nullable[string]{}, request.Query("kind").OptionalList[nullable.Nullable[string]]()...))
 		got := fmt.Sprintf("%s %s", sizes, kinds)
 		if err := request.Err(); err != nil {
@@ -209,8 +211,12 @@ func TestStringMethodIsIgnored(t *testing.T) {
 func TestMediaTypeParametersSelectTheBody(t *testing.T) {
 	t.Parallel()
 	candidates := []string{"a/b; v=1", "a/b; charset=utf-8", "a/b; v=2", "a/b; v=2; x=1", "a/b; v=4; x=1"}
+	if _, got := matchMediaType("text/plain; v=2", []string{"text/plain", "text/plain; v=2"}); got != "text/plain" {
+		t.Errorf("text matched %q, want text/plain, which is validated", got)
+	}
 	for sent, want := range map[string]int{
-		"a/b": 0, "a/b; v=3": 0, "a/b; charset=utf-8": 0, `A/b;charset=utf-8;V="2"`: 2, "a/b; x=1; v=2": 3, "a/b; v=4": 4, "a/b; v=3; x=1": 0,
+		"a/b": 0, "a/b; v=3": 0, "a/b; charset=utf-8": 0, `A/b;charset=utf-8;V="2"`: 2,
+		"a/b; x=1; v=2": 3, "a/b; v=4": 4, "a/b; v=3; x=1": 0,
 	} {
 		if _, got := matchMediaType(sent, candidates); got != candidates[want] {
 			t.Errorf("%s matched %q, want %q", sent, got, candidates[want])

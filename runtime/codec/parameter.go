@@ -156,9 +156,12 @@ func (p *Parameter) queryTexts(isList bool) []string {
 	return nil
 }
 
-// splitDecoded returns the elements of a list whose commas were all encoded. See SplitDecoded.
-func (p *Parameter) splitDecoded(list string) (elements []string) {
-	for rest := list + ","; rest != ""; {
+// splitDecoded applies SplitDecoded to a list that has no plain comma, and is therefore one text.
+func (p *Parameter) splitDecoded(texts []string, isList bool) (elements []string) {
+	if !p.splitsDecoded || !isList || len(texts) != 1 {
+		return texts
+	}
+	for rest := texts[0] + ","; rest != ""; {
 		end := 0
 		for rest[end] != ',' || strings.HasPrefix(rest[end:], ", ") {
 			end++
@@ -169,7 +172,7 @@ func (p *Parameter) splitDecoded(list string) (elements []string) {
 			}
 		}
 		if checkTexts([]string{rest[:end]}, p.shape.orAny().items) != nil {
-			return []string{list}
+			return texts
 		}
 		elements, rest = append(elements, rest[:end]), rest[end+1:]
 	}
