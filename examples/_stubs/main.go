@@ -34,7 +34,7 @@ func run(address string) error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 
-	db, err := sqlstore.OpenDB(ctx, "sqlite:lake.db", sqlstore.Options{})
+	db, err := sqlstore.OpenDB(ctx, "sqlite:lake.db", sqlstore.Options{Pgx: true}) // or a postgres:// URL
 	if err != nil {
 		return err
 	}

@@ -23,7 +23,8 @@ import (
 // closeGuard also closes the database.
 //
 // In two-phase mode, the default, the guard opens no transaction for handlers, so a lock or a
-// multi-statement change needs its own RunInTx; see [sqlstore.DB].
+// multi-statement change needs its own RunInTx; see [sqlstore.DB]. In transactional mode, Open
+// connects to PostgreSQL with pgdriver. For pgx, which is faster, use [sqlstore.OpenDB] and [New].
 func Open(ctx context.Context, dsn string, cfg runtime.Config) (guard *runtime.Guard, closeGuard func() error, err error) {
 	// pgx is faster, but in transactional mode handlers share the pool and expect pgdriver's
 	// errors.

@@ -83,6 +83,9 @@
 // store uses the pool in the background, so close the store first. Allow at least 3 connections, so
 // that it can reserve one for heartbeats, or retries wait longer after a crash.
 //
+// In transactional mode, PostgreSQL parses and plans the commit's statements for every request.
+// Only a pool from sqlstore.OpenDB with Options.Pgx prepares them.
+//
 // pgdriver ignores context cancellation, so a blocked call returns only at the context deadline or
 // the driver's read timeout. Bound the wait with pgdriver.WithReadTimeout, or open the pool with
 // sqlstore.OpenDB, which honors cancellation.

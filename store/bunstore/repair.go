@@ -14,7 +14,7 @@ import (
 
 // checkWritable fails in a read-only PostgreSQL transaction. The savepoint keeps that failure from
 // discarding the handler's changes.
-const checkWritable = `SAVEPOINT onceberg_writable; SET LOCAL transaction_read_only = off; RELEASE onceberg_writable;`
+var checkWritable = []string{"SAVEPOINT onceberg_writable", "SET LOCAL transaction_read_only = off", "RELEASE onceberg_writable"}
 
 // repair implements sqltx.Work.Repair. A handler that succeeds without a key must also succeed with
 // one, even if it leaves its transaction with settings that prevent writing the record.

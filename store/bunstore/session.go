@@ -47,10 +47,10 @@ const (
 	enterSession = `SELECT set_config('onceberg.user', session_user, true), set_config('onceberg.role', current_setting('role'), true),
 		set_config('onceberg.path', current_setting('search_path'), true),
 		CASE WHEN session_user <> %[1]s THEN set_config('session_authorization', %[1]s, true) END, set_config('role', %[2]s, true),
-		set_config('search_path', %[3]s, true);`
+		set_config('search_path', %[3]s, true)`
 	// replaceTimeout exempts the write of the record from the handler's statement_timeout, which
 	// doesn't apply to a commit either.
-	replaceTimeout = `SET LOCAL statement_timeout = '29s';`
+	replaceTimeout = `SET LOCAL statement_timeout = '29s'`
 	// allowWritesOnPostgres is PostgreSQL's value for session.allowWrites.
 	allowWritesOnPostgres = `SELECT pg_catalog.set_config(name, 'off', false) FROM pg_catalog.pg_settings
 		WHERE name = 'default_transaction_read_only' AND source = 'session'`
@@ -165,7 +165,7 @@ func (s *Store) send(
 		return err
 	}
 	defer func() { _ = tx.Rollback() }()
-	if _, err := tx.ExecContext(ctx, replaceTimeout+ses.enter); err != nil {
+	if _, err := tx.ExecContext(ctx, replaceTimeout+";"+ses.enter); err != nil {
 		return err
 	}
 	if err := run(tx, s.bind(ses, text, a)); err != nil {

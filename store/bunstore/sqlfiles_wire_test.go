@@ -88,6 +88,8 @@ func forwardPostgres(server io.Writer, client io.Reader, sent *transcript) {
 	bodySize := func(header []byte) uint32 { return binary.BigEndian.Uint32(header[len(header)-4:]) - 4 }
 	server.Write(readMessage(client, 4, bodySize)) // The first message has no byte for its type.
 	prepared := map[string]string{}
+	var texts []string // the statements since the last sync
+	var values []any
 	for {
 		message := readMessage(client, 5, bodySize)
 		if message == nil {
@@ -106,7 +108,12 @@ func forwardPostgres(server io.Writer, client io.Reader, sent *transcript) {
 			var bind pgproto3.Bind
 			bind.Decode(body)
 			text := prepared[bind.PreparedStatement]
-			sent.add(text, "$", decodeParameters(text, bind.Parameters)...)
+			texts, values = append(texts, text), append(values, decodeParameters(text, bind.Parameters)...)
+		case 'S':
+			if texts != nil {
+				sent.add(strings.Join(texts, ";"), "$", values...)
+			}
+			texts, values = nil, nil
 		}
 		server.Write(message)
 	}

@@ -104,14 +104,13 @@ func (r *reservation) handleExisting(ctx context.Context, old *row, record *stor
 
 // checkHeld returns store.ErrLeaseLost if the key no longer belongs to this attempt.
 func (r *reservation) checkHeld(ctx context.Context) error {
-	current, err := r.s.find(ctx, r.claim.Key)
-	if err != nil {
+	return sqldialect.Retry(ctx, r.s.isRetryable, func() error {
+		current, err := r.s.find(ctx, r.claim.Key)
+		if err == nil && (current == nil || !current.ownedBy(r.claim.Token)) {
+			return store.ErrLeaseLost
+		}
 		return err
-	}
-	if current == nil || !current.ownedBy(r.claim.Token) {
-		return store.ErrLeaseLost
-	}
-	return nil
+	})
 }
 
 // finalChange returns the change that stores the outcome in the mutation's transaction.
@@ -122,12 +121,12 @@ func (r *reservation) finalChange(outcome store.Outcome) (sqlpool.Change, error)
 	change := sqlpool.Change{Statement: r.s.bind(ses, r.s.statements.commit, a), ErrNoRow: store.ErrLeaseLost}
 	if r.s.dialect == sqldialect.Postgres {
 		change.Returning = commitReturning
-		change.Enter = replaceTimeout
+		change.Enter = []string{replaceTimeout}
 		change.Leave = leaveSession
 		if !r.isRepaired {
-			change.Enter += checkWritable
+			change.Enter = append(change.Enter, checkWritable...)
 		}
-		change.Enter += ses.enter
+		change.Enter = append(change.Enter, ses.enter)
 	}
 	return change, err
 }

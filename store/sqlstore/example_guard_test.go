@@ -18,7 +18,7 @@ import (
 // openRecords opens a database and creates or upgrades the records table. Multiple nodes can do
 // this concurrently.
 func openRecords(ctx context.Context, dsn string) (*bun.DB, *sqlstore.Store, error) {
-	db, err := sqlstore.OpenDB(ctx, dsn, sqlstore.Options{})
+	db, err := sqlstore.OpenDB(ctx, dsn, sqlstore.Options{Pgx: true})
 	if err != nil {
 		return nil, nil, err
 	}

@@ -28,12 +28,12 @@ func openPostgres(ctx context.Context, dsn string, options Options) (*bun.DB, er
 		Pgx:  options.Pgx,
 		User: options.User, Password: options.Password,
 		DialTimeout: dialTimeout, ReadTimeout: readTimeout, WriteTimeout: writeTimeout,
-		Limits: limits,
+		Limits: limits, Logger: options.Logger,
 	})
 	if err != nil {
 		return nil, &DSNError{err.Error()}
 	}
-	pool := openPool(sqldialect.Postgres, connector, options.MaxPoolSize, maxIdleTime, sqlpool.Extras{InlineCommit: options.Pgx})
+	pool := openPool(sqldialect.Postgres, connector, options.MaxPoolSize, maxIdleTime, sqlpool.Extras{Scripts: options.Pgx})
 	db, err := pingOrClose(ctx, bun.NewDB(pool, pgdialect.New()))
 	if err == nil {
 		warnAboutEncoding(ctx, db, options.Logger)

@@ -10,6 +10,7 @@ import (
 	"database/sql/driver"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"slices"
 	"strings"
@@ -33,6 +34,8 @@ type Options struct {
 	// Limits maps server timeout settings, such as lock_timeout, to their values. Each applies
 	// unless the DSN sets it or the server's default is shorter.
 	Limits map[string]time.Duration
+	// Logger is optional.
+	Logger *slog.Logger
 }
 
 // host is one of the servers listed in the DSN.
@@ -55,6 +58,8 @@ type connector struct {
 	dial func(ctx context.Context, network, address string) (net.Conn, error)
 	// first is the index of the host that Connect tries first.
 	first atomic.Int32
+	// losesStatements is true once a session has lost a script's prepared statement.
+	losesStatements atomic.Bool
 }
 
 // NewConnector returns a connector for dsn, without connecting. Its errors never include values
@@ -118,7 +123,7 @@ func (c *connector) connectHost(ctx context.Context, h *host) (driver.Conn, erro
 		return nil, c.loginError(ctx, h, err)
 	}
 	conn.loggedIn.Store(true)
-	session := &pgxSession{Conn: opened.(*stdlib.Conn), owner: conn}
+	session := &pgxSession{Conn: opened.(*stdlib.Conn), owner: conn, prepared: map[string]string{}}
 	conn.session, conn.lastCall = session, time.Now()
 	err = conn.configure(ctx, session.Conn.Conn().PgConn())
 	if err == nil && !c.Pgx {

@@ -10,12 +10,14 @@ import (
 	"github.com/jackc/pgx/v5/stdlib"
 
 	"github.com/onceberg/onceberg/internal/database/sqldialect"
+	"github.com/onceberg/onceberg/internal/database/sqlpool"
 )
 
 // pgxSession adds read and write timeouts to a pgx connection, and picks each query's exec mode.
 type pgxSession struct {
 	*stdlib.Conn
-	owner *conn
+	owner    *conn
+	prepared map[string]string // statement text -> name; see pipeline
 }
 
 // withMode prepends the pgx exec mode to args where the default won't do. bun's queries have their
@@ -63,6 +65,11 @@ func (s *pgxSession) clearTimeouts() { _ = s.owner.socket.SetDeadline(time.Time{
 // ExecContext implements driver.ExecerContext.
 func (s *pgxSession) ExecContext(ctx context.Context, query string, args []driver.NamedValue) (result driver.Result, err error) {
 	defer s.clearTimeouts()
+	if len(args) > 0 {
+		if script, ok := args[0].Value.(*sqlpool.Script); ok {
+			return s.execScript(ctx, script, query, args[1:])
+		}
+	}
 	if s.owner.localSettings != "" && len(args) > 0 && !s.isInTransaction() {
 		// Statements sent in one message share an implicit transaction, so the SET LOCALs apply
 		// without an extra round trip.
@@ -125,7 +132,7 @@ type pgxTx struct {
 
 // Commit implements driver.Tx.
 func (t pgxTx) Commit() error {
-	if !t.session.isInTransaction() { // see sqlpool.Extras.InlineCommit
+	if !t.session.isInTransaction() { // see sqlpool.Extras.Scripts
 		return nil
 	}
 	defer t.session.clearTimeouts()

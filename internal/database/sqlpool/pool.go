@@ -27,8 +27,9 @@ type Extras struct {
 	Reads *sql.DB
 	// RefuseCommits sets whether a SQLite connection turns every commit into a rollback.
 	RefuseCommits func(driverConn any, refuse bool)
-	// InlineCommit is true if a statement may end with COMMIT. sql.Tx.Commit then sends nothing.
-	InlineCommit bool
+	// Scripts is true if connections accept a [Script]. After one that ends with COMMIT,
+	// sql.Tx.Commit sends nothing.
+	Scripts bool
 }
 
 // Pool is a database with its dialect and extras. It is safe for concurrent use.
