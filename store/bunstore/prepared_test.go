@@ -398,3 +398,18 @@ func TestFreezeWhileSendingRecord(t *testing.T) {
 		t.Errorf("balance = %d, want 0", n)
 	}
 }
+
+// Only keepalives reveal a node that vanishes elsewhere in a pipeline.
+func TestServerProbesPgxConnections(t *testing.T) {
+	t.Parallel()
+	_, dsn := newAccounts(t)
+	for parameters, want := range map[string]string{"": "30 10 3", "&tcp_keepalives_idle=99": "99 10 3"} {
+		s, _ := openOnePgxConn(t, dsn+parameters)
+		const query = "SELECT concat_ws(' ', current_setting('tcp_keepalives_idle'), " +
+			"current_setting('tcp_keepalives_interval'), current_setting('tcp_keepalives_count'))"
+		var got string
+		if err := s.Base().QueryRowContext(t.Context(), query).Scan(&got); err != nil || got != want {
+			t.Errorf("with %q, the keepalives are %q, %v, want %q", parameters, got, err, want)
+		}
+	}
+}

@@ -84,16 +84,15 @@ func (s *pgxSession) pipeline(ctx context.Context, script *sqlpool.Script, query
 	return driver.RowsAffected(tag.RowsAffected()), nil
 }
 
-// encode returns args in the binary format of their Go types, to which the statement casts them.
+var argumentTypes = map[string]uint32{"BIGINT": pgtype.Int8OID, "BOOLEAN": pgtype.BoolOID, "BYTEA": pgtype.ByteaOID, "TEXT": pgtype.TextOID}
+
+// encode returns args in the binary format of the types to which the statement casts them.
 func (s *pgxSession) encode(args []driver.NamedValue) (values [][]byte, size int, err error) {
 	types := s.Conn.Conn().TypeMap()
 	values = make([][]byte, len(args))
 	for i, arg := range args {
-		t, ok := types.TypeForValue(arg.Value)
-		if !ok {
-			return nil, 0, fmt.Errorf("argument %d has the unsupported type %T", i+1, arg.Value)
-		}
-		if values[i], err = types.Encode(t.OID, pgtype.BinaryFormatCode, arg.Value, []byte{}); err != nil { // nil would be NULL
+		oid := argumentTypes[sqlpool.PostgresType(arg.Value)]
+		if values[i], err = types.Encode(oid, pgtype.BinaryFormatCode, arg.Value, []byte{}); err != nil { // nil would be NULL
 			return nil, 0, fmt.Errorf("encode argument %d: %w", i+1, err)
 		}
 		size += len(values[i])

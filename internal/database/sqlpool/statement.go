@@ -64,15 +64,15 @@ func (p *Pool) newTemplate(st Statement) *template {
 		if p.Dialect == sqldialect.SQLite {
 			t.forDriver += fmt.Sprintf("?%d%s", index+1, rest)
 		} else {
-			t.forDriver += fmt.Sprintf("CAST($%d AS %s)%s", index+1, postgresType(st.Args[name]), rest)
+			t.forDriver += fmt.Sprintf("CAST($%d AS %s)%s", index+1, PostgresType(st.Args[name]), rest)
 		}
 	}
 	return t
 }
 
-// postgresType returns the SQL type to cast an argument to. Without a cast, the server would infer
+// PostgresType returns the SQL type to cast an argument to. Without a cast, the server would infer
 // a 32-bit integer.
-func postgresType(value any) string {
+func PostgresType(value any) string {
 	switch value.(type) {
 	case int64, *int64:
 		return "BIGINT"

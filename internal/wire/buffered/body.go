@@ -35,7 +35,9 @@ type Body struct {
 // also returns the bytes that it has read.
 func Read(response *http.Response, limit int64) (*Body, error) {
 	b := &Body{buffer: buffers.Get().(*bytes.Buffer)}
-	b.buffer.Grow(int(max(min(response.ContentLength, limit, maxReservedSize), 0)) + bytes.MinRead)
+	if response.Request == nil || response.Request.Method != http.MethodHead {
+		b.buffer.Grow(int(max(min(response.ContentLength, limit, maxReservedSize), 0)) + bytes.MinRead)
+	}
 	_, err := b.buffer.ReadFrom(io.LimitReader(response.Body, limit))
 	b.Reset(b.Bytes())
 	return b, err
