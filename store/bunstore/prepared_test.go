@@ -10,6 +10,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -126,36 +127,34 @@ func TestLostPreparedStatements(t *testing.T) {
 		"in the handler":   {inHandler: []string{"DEALLOCATE ALL"}},
 		"between requests": {before: []string{"DISCARD ALL"}},
 	} {
-		for _, size := range recordSizes {
-			t.Run(fmt.Sprint(name, "/", size), func(t *testing.T) {
-				t.Parallel()
-				admin, dsn := newAccounts(t)
-				s, log := openOnePgxConn(t, dsn)
-				warmUp(t, s)
-				checkRoundTrip(t, s, execute()) // prepares the reads too
-				const requests = 4
-				runs := 0
-				for range requests {
-					for _, statement := range test.before {
-						mustExec(t, s.Base(), statement)
-					}
-					_, err := s.Transact(t.Context(), newClaim(), depositThen(size, func(ctx context.Context) error {
-						runs++
-						return execute(test.inHandler...)(ctx)
-					}))
-					if err != nil {
-						t.Fatal(err)
-					}
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			admin, dsn := newAccounts(t)
+			s, log := openOnePgxConn(t, dsn)
+			warmUp(t, s)
+			checkRoundTrip(t, s, execute()) // prepares the reads too
+			const requests = 4
+			runs := 0
+			for range requests {
+				for _, statement := range test.before {
+					mustExec(t, s.Base(), statement)
 				}
-				if n := balance(t, admin, "a"); n != requests || runs != requests+1 {
-					t.Errorf("%d requests made %d deposits in %d runs, want one each and one rerun", requests, n, runs)
+				_, err := s.Transact(t.Context(), newClaim(), depositThen(0, func(ctx context.Context) error {
+					runs++
+					return execute(test.inHandler...)(ctx)
+				}))
+				if err != nil {
+					t.Fatal(err)
 				}
-				if n := strings.Count(log.String(), "stopped preparing"); n != 1 {
-					t.Errorf("got %d warnings, want 1:\n%s", n, log)
-				}
-				checkRoundTrip(t, s, execute("SELECT 1"))
-			})
-		}
+			}
+			if n := balance(t, admin, "a"); n != requests || runs != requests+1 {
+				t.Errorf("%d requests made %d deposits in %d runs, want one each and one rerun", requests, n, runs)
+			}
+			if n := strings.Count(log.String(), "stopped preparing"); n != 1 {
+				t.Errorf("got %d warnings, want 1:\n%s", n, log)
+			}
+			checkRoundTrip(t, s, execute("SELECT 1"))
+		})
 	}
 }
 
@@ -173,6 +172,9 @@ func TestCommitIsPreparedWithStoreSettings(t *testing.T) {
 	asTenant := execute("SET LOCAL ROLE preparing_tenant", "SET LOCAL search_path = tenant, pg_catalog")
 	for range 4 {
 		checkRoundTrip(t, s, asTenant)
+		if _, err := s.Transact(t.Context(), newClaim(), depositThen(recordSizes[1], asTenant)); err != nil {
+			t.Fatal(err)
+		}
 		checkRoundTrip(t, s, execute("SELECT 1"))
 		mustExec(t, admin.Base(), "ANALYZE iceberg_idempotency_key_meta") // invalidates the plans
 	}
@@ -293,7 +295,7 @@ func TestLostPreparedCommit(t *testing.T) {
 				var lost <-chan struct{}
 				claim := newClaim()
 				mutation := depositThen(size, func(context.Context) error {
-					once.Do(func() { lost = test.lose(proxy, "\x00"+preparedName) })
+					once.Do(func() { lost = test.lose(proxy, preparedName) })
 					return nil
 				})
 				if _, err := s.Transact(t.Context(), claim, mutation); !errors.Is(err, test.wantErr) {
@@ -350,12 +352,24 @@ func TestCancelDuringPreparedCommit(t *testing.T) {
 	hasCommitted(t, admin, claim)
 }
 
-// freezeAfter returns a DSN whose connections stop forwarding requests after n bytes, without
-// closing. The channel receives when one does.
-func freezeAfter(t *testing.T, dsn string, n int64) (string, <-chan struct{}) {
+// freezeInCommit returns a DSN whose connections forward only the first packet of a commit that needs
+// several, without closing, once isArmed is set. The channel receives when one does.
+func freezeInCommit(t *testing.T, dsn string, isArmed *atomic.Bool) (string, <-chan struct{}) {
+	const packet = 1220 // the smallest that IPv6 allows
 	proxy, dsn := testdb.Postgres(t).Proxy(t, dsn)
 	listener, isFrozen := testkit.Listen(t), make(chan struct{}, 1)
 	context.AfterFunc(t.Context(), func() { listener.Close() })
+	forward := func(server, client net.Conn) {
+		buffer := make([]byte, 64<<10)
+		for n, err := client.Read(buffer); err == nil; n, err = client.Read(buffer) {
+			if n > packet && bytes.Contains(buffer[:n], []byte("onceberg_writable")) && isArmed.Swap(false) {
+				server.Write(buffer[:packet])
+				isFrozen <- struct{}{}
+				return
+			}
+			server.Write(buffer[:n])
+		}
+	}
 	go func() {
 		for client, err := listener.Accept(); err == nil; client, err = listener.Accept() {
 			context.AfterFunc(t.Context(), func() { client.Close() })
@@ -365,51 +379,39 @@ func freezeAfter(t *testing.T, dsn string, n int64) (string, <-chan struct{}) {
 			}
 			context.AfterFunc(t.Context(), func() { server.Close() })
 			go io.Copy(client, server)
-			go func() {
-				if _, err := io.CopyN(server, client, n); err == nil {
-					isFrozen <- struct{}{}
-				}
-			}()
+			go forward(server, client)
 		}
 	}()
 	return strings.Replace(dsn, proxy.Addr, listener.Addr().String(), 1), isFrozen
 }
 
-// The server ends the transaction of a node that stops in the middle of sending a record.
-func TestFreezeWhileSendingRecord(t *testing.T) {
+// The server ends the transaction of a node that stops between the packets of its commit. The warm
+// connection's records grow until a commit needs a second packet.
+func TestFreezeWhileSendingCommit(t *testing.T) {
 	t.Parallel()
-	admin, dsn := newAccounts(t)
-	dsn, isFrozen := freezeAfter(t, dsn, 100<<10)
-	s, _ := openOnePgxConn(t, dsn)
-	warmUp(t, s)
-	s.SetResolveTimeout(0)
-	ctx, cancel := context.WithCancel(t.Context())
-	done := make(chan struct{})
-	defer func() { cancel(); <-done }()
-	go func() {
-		defer close(done)
-		for ctx.Err() == nil { // a slow machine can reach the timeout before it sends the record
-			s.Transact(ctx, newClaim(), depositThen(200<<10, execute("SET LOCAL idle_in_transaction_session_timeout = '2s'")))
-		}
-	}()
-	<-isFrozen
-	mustExec(t, admin.Base(), "BEGIN; SET LOCAL lock_timeout = '1min'; LOCK TABLE account; COMMIT")
-	if n := balance(t, admin, "a"); n != 0 {
-		t.Errorf("balance = %d, want 0", n)
-	}
-}
-
-// Only keepalives reveal a node that vanishes elsewhere in a pipeline.
-func TestServerProbesPgxConnections(t *testing.T) {
-	t.Parallel()
-	_, dsn := newAccounts(t)
-	for parameters, want := range map[string]string{"": "30 10 3", "&tcp_keepalives_idle=99": "99 10 3"} {
-		s, _ := openOnePgxConn(t, dsn+parameters)
-		const query = "SELECT concat_ws(' ', current_setting('tcp_keepalives_idle'), " +
-			"current_setting('tcp_keepalives_interval'), current_setting('tcp_keepalives_count'))"
-		var got string
-		if err := s.Base().QueryRowContext(t.Context(), query).Scan(&got); err != nil || got != want {
-			t.Errorf("with %q, the keepalives are %q, %v, want %q", parameters, got, err, want)
-		}
+	for _, isWarm := range []bool{false, true} {
+		t.Run(fmt.Sprint("warm=", isWarm), func(t *testing.T) {
+			t.Parallel()
+			admin, dsn := newAccounts(t)
+			var isArmed atomic.Bool
+			dsn, isFrozen := freezeInCommit(t, dsn, &isArmed)
+			s, _ := openOnePgxConn(t, dsn)
+			if isWarm {
+				warmUp(t, s)
+			}
+			s.SetResolveTimeout(0)
+			isArmed.Store(true)
+			ctx, cancel := context.WithCancel(t.Context())
+			done := make(chan struct{})
+			defer func() { cancel(); <-done }()
+			go func() {
+				defer close(done)
+				for size := 0; ctx.Err() == nil; size += 20 {
+					s.Transact(ctx, newClaim(), depositThen(size, execute("SET LOCAL idle_in_transaction_session_timeout = '2s'")))
+				}
+			}()
+			<-isFrozen
+			mustExec(t, admin.Base(), "BEGIN; SET LOCAL lock_timeout = '1min'; LOCK TABLE account; COMMIT")
+		})
 	}
 }

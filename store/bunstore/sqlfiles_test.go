@@ -41,7 +41,7 @@ var sqlVariants = []sqlVariant{
 	{"postgres-pgdriver", databases[0], false, `PostgreSQL through pgdriver, the default driver.
 -- With lib/pq, the statements on records are the same.` + postgresNotes},
 	{"postgres-pgx", databases[0], true, `PostgreSQL through pgx.
--- Behind a pooler, the section "commit" has literals in place of its parameters.
+-- After a connection's first commit, a small record has parameters in place of the literals in the section "commit".
 -- On the application's own pgx pool, the section "commit" has the form in postgres-pgdriver.sql.` + postgresNotes},
 	{"mysql", databases[1], false, `MySQL.
 -- MariaDB gets the same SQL, but its older versions have @@tx_isolation and @@tx_read_only.

@@ -107,6 +107,9 @@ func forwardPostgres(server io.Writer, client io.Reader, sent *transcript) {
 		case 'B':
 			var bind pgproto3.Bind
 			bind.Decode(body)
+			if bind.PreparedStatement == "" { // the transaction in which a connection prepares its commit
+				break
+			}
 			text := prepared[bind.PreparedStatement]
 			texts, values = append(texts, text), append(values, decodeParameters(text, bind.Parameters)...)
 		case 'S':

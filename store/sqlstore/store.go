@@ -27,8 +27,8 @@ type Options struct {
 	User, Password string
 
 	// Pgx makes [OpenDB] connect to PostgreSQL with pgx instead of bun's pgdriver. Server errors
-	// are then of type *pgconn.PgError. Set it in new code, because it roughly halves the
-	// database's CPU time for a small keyed write.
+	// are then of type *pgconn.PgError. Set it in new code, because a small keyed write then takes
+	// less of the database's CPU time.
 	Pgx bool
 
 	// ShortTransactions declares that transactions never wait on anything but the database. On

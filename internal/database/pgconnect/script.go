@@ -18,70 +18,86 @@ import (
 	"github.com/onceberg/onceberg/internal/database/sqlpool"
 )
 
-// execScript runs query and the rest of its script. It prepares them if it can, because PostgreSQL
-// takes longer to parse and plan a commit's statements than to run them.
+// maxPacket is the size up to which a write travels in one network packet, and statementSize is that
+// of a prepared statement's Bind, Describe and Execute messages without arguments.
+const maxPacket, statementSize = 1200, 59
+
+// execScript runs query and the rest of its script in one round trip. It uses prepared statements if
+// it can, because PostgreSQL takes longer to parse and plan a commit's statements than to run them.
+//
+// The server's idle timeout covers only the first message of a round trip, so a node that froze
+// between the packets of a pipeline would keep its transaction's locks. A transaction therefore
+// prepares nothing, and sends a larger script as text, which is a single message. That text can't use
+// EXECUTE, which analyzes its statement again after it has restored the handler's role.
 func (s *pgxSession) execScript(
 	ctx context.Context, script *sqlpool.Script, query string, args []driver.NamedValue,
-) (result driver.Result, err error) {
-	c := s.owner.connector
-	if s.owner.pooled || c.losesStatements.Load() || c.parsed.DefaultQueryExecMode != pgx.QueryExecModeCacheStatement {
-		if len(script.Before)+len(script.After) > 0 { // only text can hold several statements
-			query, args = script.Inline(), nil
-		}
-		return s.ExecContext(ctx, query, args)
-	}
-	err = s.call(func() error { result, err = s.pipeline(ctx, script, query, args); return err })
-
-	// A missing statement aborts the transaction, so its handler runs again. Preparing anew would
-	// repeat that forever if the handler itself runs DEALLOCATE ALL.
-	const missingStatement = "26000"
-	if serverErr, ok := errors.AsType[*pgconn.PgError](err); ok && serverErr.Code == missingStatement && !c.losesStatements.Swap(true) {
-		cmp.Or(c.Logger, slog.Default()).WarnContext(ctx, "a session lost a prepared statement, so the pool has stopped preparing commits, "+
-			"which doubles their cost in the database; avoid DEALLOCATE ALL and DISCARD ALL", "error", err)
-	}
-	return result, err
-}
-
-// maxUnsplit is the size of arguments up to which a prepared script fits in one network packet.
-const maxUnsplit = 800
-
-// pipeline runs a script as prepared statements, in one round trip. A pgx.Batch would prepare them
-// all before it runs the first, and therefore under the role and search path that script.Before
-// replaces.
-func (s *pgxSession) pipeline(ctx context.Context, script *sqlpool.Script, query string, args []driver.NamedValue) (driver.Result, error) {
+) (driver.Result, error) {
 	values, size, err := s.encode(args)
 	if err != nil {
 		return nil, err
 	}
-	pipeline := s.Conn.Conn().PgConn().StartPipeline(ctx)
+	c := s.owner.connector
+	canPrepare := !s.owner.pooled && !c.losesStatements.Load() && c.parsed.DefaultQueryExecMode == pgx.QueryExecModeCacheStatement
+	statements := slices.Concat(script.Before, []string{query}, script.After)
+	isPrepared := !slices.ContainsFunc(statements, func(text string) bool { return s.prepared[text] == "" })
+	switch {
+	case !canPrepare && len(statements) == 1:
+		return s.ExecContext(ctx, query, args)
+	case !canPrepare, s.isInTransaction() && size+statementSize*len(statements) > maxPacket:
+		return s.ExecContext(ctx, script.Inline(), nil)
+	case !isPrepared && s.isInTransaction():
+		s.unprepared, s.settings = statements, script.Before
+		return s.ExecContext(ctx, script.Inline(), nil)
+	case !isPrepared:
+		if err := s.prepare(ctx, statements, nil); err != nil {
+			return nil, err
+		}
+	}
+	return s.execPrepared(ctx, statements, map[int][][]byte{len(script.Before): values})
+}
+
+// execPrepared runs prepared statements. values holds their arguments by index.
+func (s *pgxSession) execPrepared(ctx context.Context, statements []string, values map[int][][]byte) (driver.Result, error) {
+	result, err := s.pipeline(ctx, func(p *pgconn.Pipeline) {
+		for i, text := range statements {
+			p.SendQueryPrepared(s.prepared[text], values[i], []int16{pgtype.BinaryFormatCode}, nil)
+		}
+	})
+
+	// A missing statement aborts the transaction, so its handler runs again. Preparing anew would
+	// repeat that forever if the handler itself runs DEALLOCATE ALL.
+	const missingStatement = "26000"
+	c := s.owner.connector
+	if serverErr, ok := errors.AsType[*pgconn.PgError](err); ok && serverErr.Code == missingStatement && !c.losesStatements.Swap(true) {
+		cmp.Or(c.Logger, slog.Default()).WarnContext(ctx, "a session lost a prepared statement, so the pool has stopped preparing commits, "+
+			"which raises their cost in the database; avoid DEALLOCATE ALL and DISCARD ALL", "error", err)
+	}
+	return result, err
+}
+
+// prepare prepares statements outside a transaction, under the role and search path that the
+// settings establish. A pgx.Batch would prepare them before it runs any.
+func (s *pgxSession) prepare(ctx context.Context, statements, settings []string) error {
 	added := map[string]string{}
-	for i, text := range slices.Concat(script.Before, []string{query}, script.After) {
-		name, isPrepared := s.prepared[text]
-		if !isPrepared {
+	_, err := s.pipeline(ctx, func(p *pgconn.Pipeline) {
+		for _, text := range append([]string{"BEGIN"}, settings...) {
+			p.SendQueryParams(text, nil, nil, nil, nil)
+		}
+		for _, text := range statements {
 			// The name depends only on the text, so it can never run a different statement.
-			name = fmt.Sprintf("onceberg_%.8x", sha256.Sum256([]byte(text)))
-			added[text] = name
-			pipeline.SendDeallocate(name) // a script that failed may have left it behind
-			pipeline.SendPrepare(name, text, nil)
+			if name := fmt.Sprintf("onceberg_%.8x", sha256.Sum256([]byte(text))); s.prepared[text] == "" {
+				added[text] = name
+				p.SendDeallocate(name) // a failed attempt may have left it behind
+				p.SendPrepare(name, text, nil)
+			}
 		}
-		if i != len(script.Before) {
-			pipeline.SendQueryPrepared(name, nil, nil, nil)
-			continue
-		}
-		// The server applies idle_in_transaction_session_timeout only to the message after a sync.
-		// Without one, a node that froze while sending the arguments would keep its locks. Outside
-		// a transaction, a sync would let query run even though an earlier statement has failed.
-		if size > maxUnsplit && s.isInTransaction() {
-			pipeline.SendPipelineSync()
-		}
-		pipeline.SendQueryPrepared(name, values, []int16{pgtype.BinaryFormatCode}, nil)
+		p.SendPipelineSync() // so that the rollback also follows an error
+		p.SendQueryParams("ROLLBACK", nil, nil, nil, nil)
+	})
+	if err == nil {
+		maps.Copy(s.prepared, added)
 	}
-	tag, err := finish(pipeline)
-	if err != nil {
-		return nil, err
-	}
-	maps.Copy(s.prepared, added)
-	return driver.RowsAffected(tag.RowsAffected()), nil
+	return err
 }
 
 var argumentTypes = map[string]uint32{"BIGINT": pgtype.Int8OID, "BOOLEAN": pgtype.BoolOID, "BYTEA": pgtype.ByteaOID, "TEXT": pgtype.TextOID}
@@ -95,21 +111,27 @@ func (s *pgxSession) encode(args []driver.NamedValue) (values [][]byte, size int
 		if values[i], err = types.Encode(oid, pgtype.BinaryFormatCode, arg.Value, []byte{}); err != nil { // nil would be NULL
 			return nil, 0, fmt.Errorf("encode argument %d: %w", i+1, err)
 		}
-		size += len(values[i])
+		size += 4 + len(values[i])
 	}
 	return values, size, nil
 }
 
-// finish sends and closes a pipeline. It returns the first error, or else the last statement's tag.
-func finish(pipeline *pgconn.Pipeline) (tag pgconn.CommandTag, err error) {
-	for err = pipeline.Sync(); err == nil; {
-		var result any
-		if result, err = pipeline.GetResults(); result == nil {
-			break
+// pipeline sends what add queues. It returns the first error, or else the last statement's result.
+func (s *pgxSession) pipeline(ctx context.Context, add func(*pgconn.Pipeline)) (driver.Result, error) {
+	var tag pgconn.CommandTag
+	err := s.call(func() (err error) {
+		pipeline := s.Conn.Conn().PgConn().StartPipeline(ctx)
+		add(pipeline)
+		for err = pipeline.Sync(); err == nil; {
+			var result any
+			if result, err = pipeline.GetResults(); result == nil {
+				break
+			}
+			if reader, ok := result.(*pgconn.ResultReader); ok {
+				tag, err = reader.Close()
+			}
 		}
-		if reader, ok := result.(*pgconn.ResultReader); ok {
-			tag, err = reader.Close()
-		}
-	}
-	return tag, cmp.Or(err, pipeline.Close())
+		return cmp.Or(err, pipeline.Close())
+	})
+	return driver.RowsAffected(tag.RowsAffected()), err
 }

@@ -1,7 +1,6 @@
 package pgconnect
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,10 +36,6 @@ var corrections = []struct {
 	{"synchronous_commit", func(v string) bool { return v == "off" }, "on"},
 }
 
-// keepAlives make the server drop an unreachable node after a minute. Its idle timeout doesn't cover
-// a node that vanishes between the packets of a pipeline, and would keep its locks for hours.
-var keepAlives = map[string]string{"tcp_keepalives_idle": "30", "tcp_keepalives_interval": "10", "tcp_keepalives_count": "3"}
-
 // configure checks a new session and applies the settings.
 func (c *conn) configure(ctx context.Context, session *pgconn.PgConn) error {
 	results, err := session.Exec(ctx, "SELECT pg_backend_pid(), current_setting('transaction_read_only'), current_schemas(false);"+
@@ -61,7 +56,7 @@ func (c *conn) configure(ctx context.Context, session *pgconn.PgConn) error {
 	}
 	// A pooler makes up the process ID that it reports at login.
 	c.pooled = !c.connector.keepsSessions && string(state[0]) != fmt.Sprint(session.PID())
-	settings, script := c.settingsWithLimits(defaults), ""
+	settings, script := c.connector.settingsWithLimits(defaults), ""
 	var local []string
 	for _, correction := range corrections {
 		if name := correction.name; settings[name] == "" && correction.isWrong(defaults[name]) {
@@ -87,16 +82,11 @@ func (c *conn) configure(ctx context.Context, session *pgconn.PgConn) error {
 
 // settingsWithLimits returns the DSN's settings, plus any limits that are stricter than the
 // server's defaults.
-func (c *conn) settingsWithLimits(defaults map[string]string) map[string]string {
-	settings := maps.Clone(c.connector.settings)
-	for name, value := range keepAlives {
-		if c.connector.Pgx && !c.pooled && defaults[name] == "0" {
-			settings[name] = cmp.Or(settings[name], value)
-		}
-	}
-	for name, limit := range c.connector.Limits {
+func (c *config) settingsWithLimits(defaults map[string]string) map[string]string {
+	settings := maps.Clone(c.settings)
+	for name, limit := range c.Limits {
 		millis, _ := strconv.ParseInt(defaults[name], 10, 64)
-		isGiven := settings[name] != "" || strings.Contains(c.connector.parsed.RuntimeParams["options"], name)
+		isGiven := settings[name] != "" || strings.Contains(c.parsed.RuntimeParams["options"], name)
 		if !isGiven && (millis == 0 || millis > limit.Milliseconds()) {
 			settings[name] = strconv.FormatInt(limit.Milliseconds(), 10)
 		}

@@ -1,5 +1,5 @@
 -- The SQL that package bunstore sends to PostgreSQL through pgx.
--- Behind a pooler, the section "commit" has literals in place of its parameters.
+-- After a connection's first commit, a small record has parameters in place of the literals in the section "commit".
 -- On the application's own pgx pool, the section "commit" has the form in postgres-pgdriver.sql.
 -- A division such as 1 / length(owner) fails on purpose if the reservation is gone, which undoes the statement.
 -- CASE WHEN TRUE has no effect. MySQL gets a check of its session in that place.
@@ -185,39 +185,41 @@ WITH
       idempotency_key, operation_binding, principal_hash, request_hash, owner, attempt, audit_info, created_at,
       expires_at
     )
-    VALUES (CAST($1 AS TEXT), '', '', '', '', 0, '', CAST(date_part('epoch', clock_timestamp()) * 1000 AS BIGINT), 0)
+    VALUES (
+      '01900000-0000-7000-8000-000000000000', '', '', '', '', 0, '',
+      CAST(date_part('epoch', clock_timestamp()) * 1000 AS BIGINT),
+      0
+    )
     ON CONFLICT (idempotency_key)
     DO UPDATE SET
       attempt = r.attempt + 1,
-      audit_info = CAST($2 AS TEXT),
-      http_status = CAST($3 AS BIGINT),
-      response_headers = CAST($4 AS TEXT),
-      response_encoding = CAST($5 AS TEXT),
-      response_summary = CAST($6 AS BYTEA),
+      audit_info = 'audit-info',
+      http_status = 200,
+      response_headers = '{}',
+      response_encoding = 'body',
+      response_summary = decode('7b7d', 'hex'),
       lease_expires_at = NULL,
       finalized_at = EXCLUDED.created_at,
       expires_at = CASE
         WHEN
           (
             CASE
-              WHEN CAST($7 AS BIGINT) > EXCLUDED.created_at AND CAST($7 AS BIGINT) < EXCLUDED.created_at + 86400000
-              THEN CAST($7 AS BIGINT)
+              WHEN 1717986918400 > EXCLUDED.created_at AND 1717986918400 < EXCLUDED.created_at + 86400000
+              THEN 1717986918400
               ELSE EXCLUDED.created_at
-            END + CAST($8 AS BIGINT)
-          ) - r.expires_at BETWEEN 0 AND CASE
-            WHEN CAST($8 AS BIGINT) < 1000000 THEN CAST($8 AS BIGINT) / 1000 ELSE 1000
-          END
+            END + 1800000
+          ) - r.expires_at BETWEEN 0 AND CASE WHEN 1800000 < 1000000 THEN 1800000 / 1000 ELSE 1000 END
         THEN r.expires_at
         ELSE CASE
-          WHEN CAST($7 AS BIGINT) > EXCLUDED.created_at AND CAST($7 AS BIGINT) < EXCLUDED.created_at + 86400000
-          THEN CAST($7 AS BIGINT)
+          WHEN 1717986918400 > EXCLUDED.created_at AND 1717986918400 < EXCLUDED.created_at + 86400000
+          THEN 1717986918400
           ELSE EXCLUDED.created_at
-        END + CAST($8 AS BIGINT)
+        END + 1800000
       END
     WHERE
-      r.owner = CAST($9 AS TEXT)
+      r.owner = 'own-token'
       AND r.http_status IS NULL
-      AND r.audit_info = CAST($10 AS TEXT)
+      AND r.audit_info = 'transaction 0 of heartbeat-RANDOM monitored=true'
       AND set_config('idle_in_transaction_session_timeout', '6s', true) <> ''
     RETURNING
       1 / length(owner),
@@ -233,8 +235,6 @@ SELECT 1 / count(*)
 FROM one;
 SET LOCAL client_min_messages = warning;
 COMMIT;
--- $1='01900000-0000-7000-8000-000000000000' $2='audit-info' $3=200 $4='{}' $5='body' $6='{}' $7=1717986918400
--- $8=1800000 $9='own-token' $10='transaction 0 of heartbeat-RANDOM monitored=true'
 
 
 -- name: commit, alone
@@ -646,7 +646,74 @@ begin;
 
 /* the application */ SET TRANSACTION READ ONLY;
 
--- (Here the store sends the SQL for the record from section "commit".)
+-- These 8 statements share one round trip.
+SET LOCAL statement_timeout = '29s';
+SAVEPOINT onceberg_writable;
+SET LOCAL transaction_read_only = off;
+RELEASE onceberg_writable;
+SELECT
+  set_config('onceberg.user', session_user, true),
+  set_config('onceberg.role', current_setting('role'), true),
+  set_config('onceberg.path', current_setting('search_path'), true),
+  CASE WHEN session_user <> 'onceberg' THEN set_config('session_authorization', 'onceberg', true) END,
+  set_config('role', 'none', true),
+  set_config('search_path', '"$user", public', true);
+WITH
+  one AS (
+    INSERT INTO public.iceberg_idempotency_key_meta AS r (
+      idempotency_key, operation_binding, principal_hash, request_hash, owner, attempt, audit_info, created_at,
+      expires_at
+    )
+    VALUES (CAST($1 AS TEXT), '', '', '', '', 0, '', CAST(date_part('epoch', clock_timestamp()) * 1000 AS BIGINT), 0)
+    ON CONFLICT (idempotency_key)
+    DO UPDATE SET
+      attempt = r.attempt + 1,
+      audit_info = CAST($2 AS TEXT),
+      http_status = CAST($3 AS BIGINT),
+      response_headers = CAST($4 AS TEXT),
+      response_encoding = CAST($5 AS TEXT),
+      response_summary = CAST($6 AS BYTEA),
+      lease_expires_at = NULL,
+      finalized_at = EXCLUDED.created_at,
+      expires_at = CASE
+        WHEN
+          (
+            CASE
+              WHEN CAST($7 AS BIGINT) > EXCLUDED.created_at AND CAST($7 AS BIGINT) < EXCLUDED.created_at + 86400000
+              THEN CAST($7 AS BIGINT)
+              ELSE EXCLUDED.created_at
+            END + CAST($8 AS BIGINT)
+          ) - r.expires_at BETWEEN 0 AND CASE
+            WHEN CAST($8 AS BIGINT) < 1000000 THEN CAST($8 AS BIGINT) / 1000 ELSE 1000
+          END
+        THEN r.expires_at
+        ELSE CASE
+          WHEN CAST($7 AS BIGINT) > EXCLUDED.created_at AND CAST($7 AS BIGINT) < EXCLUDED.created_at + 86400000
+          THEN CAST($7 AS BIGINT)
+          ELSE EXCLUDED.created_at
+        END + CAST($8 AS BIGINT)
+      END
+    WHERE
+      r.owner = CAST($9 AS TEXT)
+      AND r.http_status IS NULL
+      AND r.audit_info = CAST($10 AS TEXT)
+      AND set_config('idle_in_transaction_session_timeout', '6s', true) <> ''
+    RETURNING
+      1 / length(owner),
+      CASE current_setting('synchronous_commit') WHEN 'off' THEN set_config('synchronous_commit', 'on', true) END,
+      CASE
+        WHEN session_user <> current_setting('onceberg.user')
+        THEN set_config('session_authorization', current_setting('onceberg.user'), true)
+      END,
+      set_config('role', current_setting('onceberg.role'), true),
+      set_config('search_path', current_setting('onceberg.path'), true)
+  )
+SELECT 1 / count(*)
+FROM one;
+SET LOCAL client_min_messages = warning;
+COMMIT;
+-- $1='01900000-0000-7000-8000-000000000000' $2='audit-info' $3=200 $4='{}' $5='body' $6='{}' $7=1717986918400
+-- $8=1800000 $9='own-token' $10='transaction 0 of heartbeat-RANDOM monitored=true'
 
 ROLLBACK TO onceberg_writable;
 
