@@ -255,8 +255,8 @@ func TestConcurrentResponsesStayApart(t *testing.T) {
 //
 //	go test ./cmd/proxy -run '^$' -bench Latency
 //
-// In its own process, the proxy takes 1.5 to 3 times ReverseProxy's CPU for 0.1 to 1 MB of metadata,
-// and up to 4 times if it rewrites storage credentials. The largest extra cost is validating the
+// In its own process, the proxy takes 1.4 to 2.4 times ReverseProxy's CPU for 0.1 MB of metadata,
+// and 3 to 4.6 times for 1 MB, depending on its content. The largest extra cost is validating the
 // JSON, so that a truncated response never reaches the engine. For that, it also decompresses a gzip
 // response, which ReverseProxy can pass on.
 func BenchmarkLatency(b *testing.B) {
