@@ -68,7 +68,10 @@ func TestDependencies(t *testing.T) {
 		{"metadata", engine + runtime, [][]string{iceberg, clouds, databases, generators, routers}},
 		{"internal/commitcheck", "internal/iceberg internal/wire/jsonread", [][]string{iceberg, clouds, databases, generators, routers}},
 		{"cmd/proxy", "client internal/... " + generated, [][]string{iceberg, clouds, databases, generators}},
-		{"client", "internal/commitcheck internal/wire/buffered internal/wire/retryafter " + runtime, [][]string{iceberg, clouds, databases, generators, routers}},
+		{
+			"client", "internal/commitcheck internal/wire/buffered internal/wire/retryafter " + runtime,
+			[][]string{iceberg, clouds, databases, generators, routers},
+		},
 		{"client/clienttest", "internal/faultproxy", [][]string{iceberg, clouds, databases, generators, routers}},
 		{"cmd/conform", "conformance/... client/clienttest internal/config/durations internal/faultproxy internal/config/flaghelp spec internal/wire/retryafter internal/wire/speccheck internal/config/textfile internal/version internal/workload " + generated, [][]string{iceberg, clouds, databases, generators}},
 
