@@ -16,14 +16,14 @@ import (
 func TestWithBuildsAFilter(t *testing.T) {
 	t.Parallel()
 	var restrictions catalog.ReadRestrictions
+	column := catalog.Reference{}.WithIDReference(catalog.IDReference{ID: 1})
 	restrictions.RequiredRowFilter = new(catalog.Predicate{}.WithComparisonPredicate(catalog.ComparisonPredicate{
 		Type: catalog.ComparisonPredicateTypeEq,
-		Left: new(catalog.ValueExpression{}.WithReference(
-			catalog.Reference{}.WithIDReference(catalog.IDReference{ID: 3}))),
+		Left: new(catalog.ValueExpression{}.WithReference(column)),
 		Right: new(catalog.ValueExpression{}.WithLiteral(
 			catalog.Literal{}.WithPrimitiveTypeValue(catalog.PrimitiveTypeValue{}.WithStringTypeValue("US")))),
 	}))
-	const want = `{"required-row-filter":{"left":{"id":3,"type":"reference"},"right":"US","type":"eq"}}`
+	const want = `{"required-row-filter":{"left":{"id":1,"type":"reference"},"right":"US","type":"eq"}}`
 	if text, err := json.Marshal(restrictions); string(text) != want {
 		t.Errorf("Marshal = %s, %v, want %s", text, err, want)
 	}

@@ -415,3 +415,22 @@ func TestFreezeWhileSendingCommit(t *testing.T) {
 		})
 	}
 }
+
+// A connection prepares its statements after its first commit, which stands even if that fails.
+func TestConnectionLostWhilePreparing(t *testing.T) {
+	t.Parallel()
+	admin, dsn := newAccounts(t)
+	proxy, dsn := testdb.Postgres(t).Proxy(t, dsn)
+	s, _ := openOnePgxConn(t, dsn)
+	s.SetResolveTimeout(0)
+	lost, claim := proxy.CutAtResponse("S"+preparedName), newClaim() // the Close message before a Parse
+	if _, err := s.Transact(t.Context(), claim, depositThen(0, execute())); err != nil {
+		t.Fatal(err)
+	}
+	<-lost
+	proxy.Restore()
+	if !hasCommitted(t, admin, claim) {
+		t.Error("Transact succeeded, but nothing was committed")
+	}
+	warmUp(t, s)
+}

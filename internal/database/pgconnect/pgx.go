@@ -18,8 +18,6 @@ type pgxSession struct {
 	*stdlib.Conn
 	owner    *conn
 	prepared map[string]string // statement text -> name; see execScript
-	// unprepared and settings are the arguments for prepare before the next transaction.
-	unprepared, settings []string
 }
 
 // withMode prepends the pgx exec mode to args where the default won't do. bun's queries have their
@@ -94,10 +92,6 @@ func (s *pgxSession) QueryContext(ctx context.Context, query string, args []driv
 // BeginTx implements driver.ConnBeginTx.
 func (s *pgxSession) BeginTx(ctx context.Context, options driver.TxOptions) (tx driver.Tx, err error) {
 	defer s.clearTimeouts()
-	if s.unprepared != nil {
-		_ = s.prepare(ctx, s.unprepared, s.settings) // commits work without it, and BEGIN reports a lost connection
-		s.unprepared = nil
-	}
 	if err = s.call(func() error { tx, err = s.Conn.BeginTx(ctx, options); return err }); err != nil {
 		return nil, err
 	}

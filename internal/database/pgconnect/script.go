@@ -46,8 +46,11 @@ func (s *pgxSession) execScript(
 	case !canPrepare, s.isInTransaction() && size+statementSize*len(statements) > maxPacket:
 		return s.ExecContext(ctx, script.Inline(), nil)
 	case !isPrepared && s.isInTransaction():
-		s.unprepared, s.settings = statements, script.Before
-		return s.ExecContext(ctx, script.Inline(), nil)
+		result, err := s.ExecContext(ctx, script.Inline(), nil)
+		if err == nil && !s.isInTransaction() {
+			_ = s.prepare(ctx, statements, script.Before) // for next time; this commit stands even if it fails
+		}
+		return result, err
 	case !isPrepared:
 		if err := s.prepare(ctx, statements, nil); err != nil {
 			return nil, err
