@@ -123,7 +123,11 @@ func (d *Document) addImplicitMapping(base string, subtypes map[string][]string)
 		if len(values) == 0 {
 			values = []string{own[name]}
 		}
-		for _, value := range append(d.classOf(name, base, property, taken), values...) {
+		// The other values stay valid, because only go-swagger's clients know x-class.
+		if class := d.classOf(name, base, property); class != "" && !slices.Contains(taken, class) {
+			mapping.Set(class, NewString(SchemaPointer(name).Ref()))
+		}
+		for _, value := range values {
 			mapping.Set(value, NewString(SchemaPointer(name).Ref()))
 		}
 	}
@@ -134,14 +138,17 @@ func (d *Document) addImplicitMapping(base string, subtypes map[string][]string)
 	}
 }
 
-// classOf returns a schema's x-class, unless it declares another value, its base forbids this one, or
-// it is taken. The name stays valid beside it, because only go-swagger's clients know the extension.
-func (d *Document) classOf(name, base, property string, taken []string) []string {
+// classOf returns a schema's x-class, or "" if it has none, declares another discriminator value, or
+// its base forbids this one.
+func (d *Document) classOf(name, base, property string) string {
 	schema := d.Lookup(SchemaPointer(name))
+	class := schema.Get(extension.Class).Str()
 	allowed := d.allowedStrings(d.Lookup(SchemaPointer(base)), property)
-	return slices.DeleteFunc(schema.Get(extension.Class).Strings(), func(class string) bool {
-		return declaredValue(schema, property) != "" || slices.Contains(taken, class) || len(allowed) > 0 && !slices.Contains(allowed, class)
-	})
+	isForbidden := len(allowed) > 0 && !slices.Contains(allowed, class)
+	if isForbidden || declaredValue(schema, property) != "" {
+		return ""
+	}
+	return class
 }
 
 // declaredValue returns the discriminator value that a schema declares through a constant or a

@@ -142,7 +142,7 @@ func convertSwaggerSchema(n *Node) {
 		n.object("items").addMissingFields(NewObject("enum", n.Get("enum")))
 		n.Delete("enum")
 	}
-	if n.Has("x-class") { // other tools use the name for other things
+	if n.Has("x-class") { // renamed, because it has no such meaning in OpenAPI 3 specs
 		n.Rename("x-class", extension.Class)
 	}
 	if n.Get("format").Str() == "duration" { // Swagger doesn't define it, and its tools disagree

@@ -246,7 +246,8 @@ func (c *swaggerConverter) typeOf(schema *Node) string {
 func (c *swaggerConverter) newContent(mediaTypes []string, value *Node) *Node {
 	content := NewObject()
 	for _, name := range mediaTypes {
-		if c.copied += value.size(); c.isTooLarge() {
+		c.copied += value.size()
+		if c.isTooLarge() {
 			break
 		}
 		content.Set(name, value.Clone())

@@ -34,8 +34,10 @@ func (f *flattener) isExclusive(schema *document.Node) bool {
 // that no other declares, that property and the variant's shape.
 func (b *shapeBuilder) eitherOr(s Shape, schema flatSchema) (own []Member) {
 	u := schema.unions[0]
+	validatesRequests := b.opts.Validate && !b.isExact
+	isTypedOneOf := u.keyword == "oneOf" && !u.owner.Has("discriminator") && !b.isExclusive(u.owner.Node)
 	isColumn := componentName(u.owner.at) == "Reference" && b.doc.IsIceberg() // it may have an ID and a name
-	if !b.opts.Validate || b.isExact || u.keyword != "oneOf" || u.owner.Has("discriminator") || isColumn || b.isExclusive(u.owner.Node) {
+	if !validatesRequests || !isTypedOneOf || isColumn {
 		return nil
 	}
 	variants := make([]flatSchema, len(u.variants))

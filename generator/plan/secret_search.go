@@ -51,18 +51,21 @@ func (b *builder) findErrorSecrets(op *Operation) []Secret {
 	return slices.DeleteFunc(found, func(s Secret) bool { return slices.Contains(op.Secrets, s) })
 }
 
-// secretsIn returns the secret fields of schemas. If there are too many, it returns their enclosing
-// objects instead, at the deepest level that stays within the limit.
-func (b *builder) secretsIn(schemas []*document.Node) (found []Secret) {
-	var key string // many operations return the same schemas, or share their errors
+// secretsIn caches searchSecrets, because many operations share their response schemas.
+func (b *builder) secretsIn(schemas []*document.Node) []Secret {
+	var key string
 	for _, schema := range schemas {
 		key += fmt.Sprintf("%p", schema)
 	}
-	if known, ok := b.index.results[key]; ok {
-		return slices.Clone(known)
+	if _, known := b.index.results[key]; !known {
+		b.index.results[key] = b.searchSecrets(schemas)
 	}
-	defer func() { b.index.results[key] = slices.Clone(found) }()
+	return slices.Clone(b.index.results[key])
+}
 
+// searchSecrets returns the secret fields of schemas. If there are too many, it returns their
+// enclosing objects instead, at the deepest level that stays within the limit.
+func (b *builder) searchSecrets(schemas []*document.Node) []Secret {
 	found, ok := b.index.search(schemas, 0, maxVisits)
 	if ok {
 		return found

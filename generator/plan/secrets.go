@@ -131,7 +131,7 @@ type secretIndex struct {
 	ownSecrets  map[*document.Node][]string         // the secret properties that each schema declares
 	hasSecret   map[*document.Node]bool
 	parts       map[*document.Node][]secretPart // caches partsWithSecrets
-	results     map[string][]Secret             // caches secretsIn
+	results     map[string][]Secret             // caches searchSecrets
 }
 
 func newSecretIndex(spec *document.Document, opts Options) *secretIndex {

@@ -189,8 +189,11 @@ func (b *shapeBuilder) addShape(schema flatSchema) string {
 		return "=false"
 	}
 	key := b.key(schema)
-	if name, known := b.names[key]; known || key == "" || b.tangled != "" || b.isIncompleteInIceberg(schema) {
+	if name, known := b.names[key]; known || key == "" || b.isIncompleteInIceberg(schema) {
 		return name
+	}
+	if b.tangled != "" {
+		return ""
 	}
 	if len(b.byName) > maxShapes || b.count > maxFlattened {
 		b.warnOnce(schemasPointer, "the unions have too many combinations, so handlers do not check all schemas; "+

@@ -57,7 +57,8 @@ func callsCatalog(text []byte) bool {
 			if i < 0 {
 				return false
 			}
-			if end += i; bytes.HasSuffix(text[:end], []byte(word[:at])) {
+			end += i
+			if bytes.HasSuffix(text[:end], []byte(word[:at])) {
 				return true
 			}
 		}

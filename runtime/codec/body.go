@@ -163,7 +163,8 @@ func selectByParameters(mediaType string, sent map[string]string, candidates []s
 			}
 		}
 		if shared > most && len(candidates) > 1 {
-			selected, most = candidate, shared
+			selected = candidate
+			most = shared
 		}
 	}
 	return selected

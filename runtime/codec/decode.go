@@ -191,7 +191,8 @@ func (d *decoder) readContent(s *linkedShape, t *gotype.Type, v reflect.Value, f
 		}
 		err = setLiteral(s, t, v, value.json)
 	}
-	if !s.hasLimits() && s.rules == nil || err != nil || d.Failed() {
+	isUnconstrained := !s.hasLimits() && s.rules == nil
+	if isUnconstrained || err != nil || d.Failed() {
 		return err
 	}
 	if value.json == nil {

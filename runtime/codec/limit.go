@@ -112,9 +112,11 @@ func (l Limit) compile() limitCheck {
 // checkPatterns matches a string against the patterns of s.
 func (d *decoder) checkPatterns(s *linkedShape, text []byte) *shapeError {
 	for _, p := range s.patterns {
-		if matches, limit := p.Match(text, &d.patterns); limit != "" {
+		matches, limit := p.Match(text, &d.patterns)
+		if limit != "" {
 			return &shapeError{problem: "is too large to validate: " + limit, isTooLarge: true}
-		} else if !matches {
+		}
+		if !matches {
 			return &shapeError{problem: "must match the pattern " + p.Source}
 		}
 	}

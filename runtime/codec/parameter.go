@@ -174,7 +174,8 @@ func (p *Parameter) splitDecoded(texts []string, isList bool) (elements []string
 		if checkTexts([]string{rest[:end]}, p.shape.orAny().items) != nil {
 			return texts
 		}
-		elements, rest = append(elements, rest[:end]), rest[end+1:]
+		elements = append(elements, rest[:end])
+		rest = rest[end+1:]
 	}
 	return elements
 }

@@ -52,7 +52,8 @@ func (l *Linear) Match(text []byte, spent *Spent) (matches bool, limit string) {
 	}
 	r := &timedReader{Reader: bytes.NewReader(text), start: time.Now(), before: spent.overtime}
 	matches = l.compiled.MatchReader(r)
-	if spent.overtime = max(0, r.overtime()); r.stopped || spent.overtime > maxOvertime {
+	spent.overtime = max(0, r.overtime())
+	if r.stopped || spent.overtime > maxOvertime {
 		return false, fmt.Sprintf("the limit for matching the pattern %s is %s, plus %s for each MB", l.Source, maxOvertime, timePerByte*1e6)
 	}
 	return matches, ""
@@ -73,7 +74,10 @@ func (r *timedReader) overtime() time.Duration {
 
 func (r *timedReader) ReadRune() (c rune, size int, err error) {
 	r.runes++
-	if r.stopped = r.stopped || r.runes%1024 == 0 && r.overtime() > maxOvertime; r.stopped {
+	if r.runes%1024 == 0 && r.overtime() > maxOvertime { // reading the clock costs more than a rune
+		r.stopped = true
+	}
+	if r.stopped {
 		return 0, 0, io.EOF
 	}
 	return r.Reader.ReadRune() //nolint:wrapcheck // io.EOF

@@ -17,7 +17,8 @@ const failureMark = '!'
 
 // FailedUnion returns the text of a union that keeps err instead of a value.
 func FailedUnion(err error) []byte {
-	return append([]byte{failureMark}, strings.ReplaceAll(err.Error(), errFailed.Error()+": ", "")...) // of nested unions
+	cause := strings.ReplaceAll(err.Error(), errFailed.Error()+": ", "") // each nested union would repeat it
+	return append([]byte{failureMark}, cause...)
 }
 
 var errFailed = fmt.Errorf("the union is %w, because a With method failed", ErrUnset)

@@ -97,7 +97,7 @@ func TestUnsetUnions(t *testing.T) {
 		"field /named/0 ":           &Home{Named: []NamedPet{{}}},
 		"field /rooms/a/pet ":       &Home{Rooms: map[string]Cage{"a": {}}},
 		"field guest of Home:":      &Home{Guest: &Pet{}},
-		"field friend:":            &NamedPet{Name: new("a"), Friend: &Pet{}},
+		"field friend:":             &NamedPet{Name: new("a"), Friend: &Pet{}},
 		"With method failed":        NamedPet{}.WithCage(Cage{}),
 		"field /a/pet ":             map[string]any{"a": Cage{}},
 	} {
