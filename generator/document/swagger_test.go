@@ -225,6 +225,11 @@ func TestSwaggerCopiesAreLimited(t *testing.T) {
 	if _, messages := loadSwagger(t, "api", spec+"{$ref: '#/definitions/A'}}}"); messages != "" {
 		t.Errorf("a definition gives the messages %q, want none", messages)
 	}
+	shared := "swagger: 2.0\nconsumes: [" + repeat("application/v%d+json") + "]\n" +
+		"paths: {" + repeat("/p%d: {$ref: '#/paths/~1a'}") + "/a: {post: {parameters: [{name: b, in: body, schema: " + schema + "}]}}}"
+	if _, messages := loadSwagger(t, "api", shared); !strings.Contains(messages, "the spec grows over the limit") {
+		t.Errorf("a shared path item gives the messages %q, want a refusal", messages)
+	}
 }
 
 func TestSwaggerWithOtherFiles(t *testing.T) {

@@ -11,8 +11,8 @@
 // its Set method, from github.com/oapi-codegen/nullable. A json.RawMessage is sent unchecked, so it
 // must be valid JSON, and you must not modify it after your function returns.
 //
-// If a required union or raw JSON value is unset, or a field points to an unset union, the client
-// gets 500 and the log names the field. An unset partition value is sent as null.
+// If a required union or raw JSON value is unset, or a pointer or nullable holds an unset union, the
+// client gets 500 and the log names the field. An unset partition value is sent as null.
 //
 // Iceberg's spec requires properties that valid data lacks, such as a version 1 snapshot's summary.
 // If you decoded one of Iceberg's own types from JSON that lacked a property, it stays absent while

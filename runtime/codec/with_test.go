@@ -70,7 +70,7 @@ func TestWithKeepsItsError(t *testing.T) {
 	}
 }
 
-func TestOnlyPointersToUnsetUnionsFail(t *testing.T) {
+func TestUnsetOptionalUnionsFail(t *testing.T) {
 	t.Parallel()
 	restrictions := catalog.ReadRestrictions{RequiredRowFilter: &catalog.Predicate{}}
 	if _, err := jsoncodec.MarshalBody(restrictions); err == nil || !strings.Contains(err.Error(), "required-row-filter") {
@@ -103,6 +103,10 @@ func TestOnlyPointersToUnsetUnionsFail(t *testing.T) {
 		Nullable nullable.Nullable[catalog.Predicate] `json:"nullable,omitempty"`
 	}
 	others.Nullable.Set(catalog.Predicate{})
+	if _, err := jsoncodec.MarshalBody(others); err == nil || !strings.Contains(err.Error(), "field /nullable ") {
+		t.Errorf("MarshalBody error = %v, want one that names the nullable field", err)
+	}
+	others.Nullable.SetNull()
 	if parts, err := jsoncodec.MarshalBody(others); err != nil || string(parts[0]) != `{"plain":null,"nullable":null}`+"\n" {
 		t.Errorf("MarshalBody = %s, %v, want two nulls", parts, err)
 	}

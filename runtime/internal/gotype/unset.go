@@ -76,7 +76,7 @@ func (t *Type) findUnset(v reflect.Value) (pointer string, found bool) {
 		}
 	case t.Kind == Nullable:
 		value := v.MapIndex(reflect.ValueOf(true))
-		if value.IsValid() && !t.Elem.IsUnset(value) {
+		if value.IsValid() {
 			return t.Elem.findUnset(value)
 		}
 	case t.Kind == Slice, t.Kind == Map:

@@ -23,6 +23,7 @@ func TestValidRequestsPass(t *testing.T) {
 		`"source":{"url":"a","file":"b"}`,
 		`"source":{"url":1,"file":"b","size":1}`,
 		`"source":` + strings.Repeat(`{"copy":`, 2000) + `"` + strings.Repeat("a", 100_000) + `"` + strings.Repeat("}", 2000),
+		`"owner":{"id":"1","name":"a"}`,
 		`"subtypes":{"id":"1","name":"a"}`,
 		`"delivery":{"kind":"mail"}`,
 		`"delivery":{"kind":"post","address":{"zip":"1"},"rows":[` + strings.Repeat("0,", 600_000) + `0]}`,

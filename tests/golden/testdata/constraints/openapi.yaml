@@ -44,6 +44,11 @@ components:
           properties: {card: {type: [string, "null"]}, account: {type: [string, "null"]}}
           oneOf: [{$ref: "#/components/schemas/ByCard"}, {required: [account], properties: {account: {}}}]
         source: {$ref: "#/components/schemas/Source"}
+        owner:
+          properties: {id: {type: string, readOnly: true}}
+          oneOf:
+            - {type: object, required: [id], properties: {id: {type: string}}}
+            - {type: object, required: [name], properties: {name: {type: string}}}
         subtypes:
           oneOf:
             - {type: object, required: [id], properties: {id: {type: string}}}
