@@ -43,8 +43,8 @@ func TestReadmeGeneratedServer(t *testing.T) {
 	testkit.Need(t, "curl")
 	t.Parallel()
 	blocks := generateServer.blocks(t, 7)
-	spec, commands := blocks[0], blocks[1]
-	function, generated := blocks[2], blocks[3]
+	commands, function := blocks[0], blocks[1]
+	spec, generated := blocks[2], blocks[3]
 	wiring := blocks[4]
 	curl, replay := blocks[5], blocks[6]
 	dir, data := testproc.StableDir(t), t.TempDir()
