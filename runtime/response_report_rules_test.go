@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/onceberg/onceberg/internal/testkit/manual"
 )
 
 // isSilentRule reports whether a syntax node in package verdict names a rule that is never logged.
@@ -74,8 +76,9 @@ func TestEachLoggedRuleHasNextStep(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	table := manual.Section(t, string(page), "What to do for each rule")
 	documented := map[string]bool{}
-	for _, row := range regexp.MustCompile(`(?m)^\| \*\*.* \| (.*) \|$`).FindAllStringSubmatch(string(page), -1) {
+	for _, row := range regexp.MustCompile("(?m)^\\| .* \\| (`.*`) \\|$").FindAllStringSubmatch(table, -1) {
 		for name := range strings.SplitSeq(row[1], ", ") {
 			documented[strings.Trim(name, "`")] = true
 		}

@@ -3,7 +3,8 @@
 //
 // A handler reads its input from a Request, as in request.Path("prefix").Required[string](), calls
 // the API's function, and writes the result with Respond. A JSON body is read in a single pass that
-// checks its syntax, validates it against its Shape and fills in the Go value.
+// checks its syntax, validates it against its Shape and fills in the Go value. The rules for
+// validation and unions are in docs/generator/specs.md.
 //
 // # Results
 //
@@ -55,112 +56,13 @@
 // too. OpenAPI says to ignore declarations of Accept and Content-Type, so those parameters may hold
 // any value, even an empty one.
 //
-// # Validation
-//
-// Validation deliberately differs from JSON Schema:
-//
-//   - An optional property set to null counts as absent, unless the object has
-//     additionalProperties. A nullable one counts as absent only if that satisfies a constraint
-//     such as "not" or "then".
-//   - A value may match several oneOf variants, as strings do in Iceberg's PrimitiveTypeValue,
-//     unless the variants only list required properties, or each object variant requires a property
-//     that no other declares. The latter excludes nested unions, discriminators and Iceberg's
-//     Reference.
-//   - Without a type, "properties" implies an object and "items" an array. An empty enum is ignored.
-//   - Integers must fit in 64 bits. 2.0 is an integer, except in a discriminator's mapping or in the
-//     body of an Iceberg operation, where Java couldn't read it back. Between otherwise equal
-//     variants, a union prefers one for other numbers.
-//   - A time may lack an offset, and a duration may be negative.
-//   - The schemas in an allOf count as one for additionalProperties and the "unevaluated" keywords,
-//     which may also accept a required name or the properties of a variant that doesn't match.
-//   - If a spec has conditions or constrains property names, a repeated property may get 400.
-//   - A request gets 413 if its nested unions or subschemas would have it read more than 64 times.
-//
-// Iceberg's operations also accept what real clients send:
-//
-//   - A commit may omit requirements or updates, a snapshot its summary or operation, and a view its
-//     properties, summary or timestamp-ms. A namespace's removals may contain duplicates.
-//   - Commits are normalized: actions and types are lowercased, and the legacy names "updated" and
-//     "removed" become "updates" and "removals". A missing snapshot-id in assert-ref-snapshot-id
-//     becomes null, which decodes as 0 unless your spec declares it nullable.
-//   - Term and Iceberg 1.11's Expression aren't validated, because Java sends forms that the spec
-//     lacks. In the bundled spec's Predicate, an unknown type gets 400.
-//   - X-Iceberg-Access-Delegation may offer unknown mechanisms.
-//   - Your function must validate the variants of an OAuth token request, whose credentials may be
-//     in a header.
-//
-// # Unions
-//
-// A generated union has a Visit method, and AsX, FromX and WithX methods for each variant X:
-//
-//   - Without a discriminator, Visit picks the valid variant that declares the largest number of
-//     the value's properties, or the closest match if none is valid.
-//   - AsX decodes one variant and returns [ErrOtherVariant] for any other.
-//   - FromX sets the union and its discriminator. If several discriminator values map to X, it uses
-//     the first unless you set the field yourself. It fails if a required union in X is unset.
-//     It writes a whole float or double as 2.0, because Iceberg's Java client rejects 2.
-//   - WithX calls FromX on a copy and returns it. If that fails, the copy keeps the error, and
-//     encoding it or calling AsX fails. If the union has a field WithX, the method is WithXVariant.
-//
-// # Inherited discriminators
-//
-// A discriminator without a oneOf yields a union of its subtypes. Without a mapping, each is
-// identified by its constant or its name, or by its enum's values if they rule out the name. If no
-// value identifies any variant, the discriminator is ignored. A numeric or boolean discriminator
-// needs a mapping entry, const or enum for each variant.
-//
-// A union that repeats a parent's discriminator inherits its mapping if an enum or const rules out
-// the schema names. Otherwise it expects those names, and gen warns. If a union inherits from a
-// parent that it also lists, the parent's AsX and FromX accept the subtypes' values too. In Funcs,
-// a subtype without a function then goes to its nearest parent that has one, before Other. One
-// subtype's value may still select the parent, unless you repeat the mapping in the union.
-//
-// # Inline variants
-//
-// A discriminator next to an inline variant guides the choice of variant, but its mapping never
-// makes a request invalid, and the union has no Discriminator method:
-//
-//   - Visit chooses the mapped variant if the value is valid for it, and otherwise the best match.
-//     For this choice only, a required property that is deprecated may be missing or an empty
-//     string.
-//   - AsX decodes anything that fits if X doesn't declare the discriminator, so use Visit to tell
-//     the variants apart.
-//   - FromX writes the first value mapped to X if the discriminator is unset or selects another
-//     variant.
-//   - A mapping entry is ignored if its variant forbids that discriminator value.
-//
-// # A union's own fields
-//
-// Properties next to the variants become fields of the union:
-//
-//   - AsX, Visit and Discriminator see your changes to these fields, while unchanged fields keep
-//     their original JSON. AsX and Visit decode the fields again on each call, so keep the result
-//     if they are large.
-//   - MarshalJSON encodes every field from its Go value, and keeps the unknown nested properties of
-//     unchanged fields.
-//   - While the current variant stays valid, a changed field doesn't make Visit switch to a variant
-//     that would lose its properties, unless the discriminator names that variant.
-//   - FromX keeps the fields that X doesn't declare, but clears another variant's optional field if
-//     X forbids it, as with "additionalProperties: false". If X is itself a union, its current
-//     variant decides, and a field that would make the value match a second variant of its oneOf is
-//     cleared too.
-//   - Deleting from the union's AdditionalProperties has no effect.
-//   - The union decodes only objects. If a variant is a scalar or an array, gen warns; list the
-//     union under "raw" to accept those values.
-//
-// # Scalar variants
-//
-// A scalar may fit several variants. If you set neither the best variant's function nor Other,
-// Visit uses the first valid scalar variant that has a function and holds the value exactly. For
-// example, Iceberg's DoubleTypeValue accepts 7 and 0.1, but not 9007199254740993.
-//
 // # Names in bodies
 //
 // An authorization check and the function must see the same object, so handlers reject two kinds of
 // ambiguous body with 400, even if the body is raw JSON. Field names are compared
 // case-insensitively. The checks cover Iceberg's mutations and any operations added to its spec,
-// with or without {prefix} or a key. Other APIs are checked only on paths that have a {prefix}
-// segment like Iceberg's.
+// with or without {prefix} or a key. A non-Iceberg API is checked only on paths that have a
+// {prefix} segment like Iceberg's.
 //
 // The first kind is a repeated name, such as "source" next to "Source". Only the fields that name
 // the operation's object count:

@@ -44,6 +44,15 @@ type Middlewares map[*runtime.Operation][]echo.MiddlewareFunc
 // unless you have a Middleware for the operation. To notice that, Mount wraps
 // e.OnAddRouteHandler (e.OnAddRoute on Echo 5), so set your own hook before calling it.
 //
+// Where a trailing parameter would hide another operation, Mount and Register end it at the next
+// slash, even in your own routes that share it.
+//
+// # Non-ASCII paths
+//
+// c.Path() shows the spec's spelling of a path such as /café/:id, however the client encoded it. For
+// such a path, add any e.Pre rewrite before Mount or Register, and read the client's own encoding
+// from RequestURI, because URL.EscapedPath may decode %2F.
+//
 // # Unknown paths
 //
 // An unknown method or path gets 400 "No route for request" if the path starts with an operation's

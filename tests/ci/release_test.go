@@ -16,7 +16,7 @@ func TestReleaseNotes(t *testing.T) {
 		"v0.10.0": "[a](" + files + "docs/upgrade.md#engines) [c](" + files + "CHANGELOG.md#01) [d](https://example.com)\n",
 		"v0.10.1": "- one patch\n- two\n",
 	} {
-		notes := c.run("scripts/release-notes "+version, 0, "Apache Iceberg", "`onceberg_OS_ARCH.tar.gz`", version+"/docs/README.md#without-a-clone")
+		notes := c.run("scripts/release-notes "+version, 0, "Apache Iceberg", "`onceberg_OS_ARCH.tar.gz`", version+"/docs/README.md#install")
 		if _, got, _ := strings.Cut(notes, "\n## Changes\n\n"); got != want {
 			t.Errorf("the notes for %s are %q, want %q", version, got, want)
 		}

@@ -57,6 +57,24 @@ func TestLinks(t *testing.T) {
 	}
 }
 
+// TestLinksToGoFilesNameASymbol checks that the text of a link to a Go file, which opens at its top,
+// has a name to search for.
+func TestLinksToGoFilesNameASymbol(t *testing.T) {
+	t.Parallel()
+	files := repositoryFiles(t)
+	link := regexp.MustCompile(`\[([^\[\]]+)\]\(([\w./-]+\.go)\)`)
+	symbol := regexp.MustCompile("`(?:\\w+\\.)*(\\w+)") // Join in `bunstore.Join(pool)`
+	for page, text := range currentPages(t) {
+		for _, match := range link.FindAllStringSubmatch(text, -1) {
+			source := files[path.Join(path.Dir(page), match[2])]
+			name := symbol.FindStringSubmatch(match[1])
+			if name == nil || name[1] == "go" || !strings.Contains(source, name[1]) {
+				t.Errorf("%s: %s names no symbol in that file", page, match[0])
+			}
+		}
+	}
+}
+
 func TestIndexListsAllPages(t *testing.T) {
 	t.Parallel()
 	const index = "docs/README.md"

@@ -15,7 +15,7 @@ import (
 
 // TestHeavyValidate compares the handlers generated with the validate setting against kin-openapi's
 // validator, on valid and invalid values for random constrained schemas. The values avoid the
-// intentional differences listed in package codec's documentation.
+// intentional differences listed in docs/generator/specs.md#differences-from-json-schema.
 func TestHeavyValidate(t *testing.T) {
 	t.Parallel()
 	for _, version := range []string{"3.0.3", "3.1.0"} {

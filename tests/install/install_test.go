@@ -6,7 +6,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -83,7 +82,7 @@ func TestInstall(t *testing.T) {
 	})
 	t.Run("older dependencies", keepVersions)
 	t.Run("upgrade", func(t *testing.T) {
-		upgrade := run(t, clone, `grep -om1 'go get [a-z./]*@latest' docs/upgrade.md`)
+		upgrade := run(t, clone, `cat docs/upgrade.md CONTRIBUTING.md | grep -o 'go get [a-z./]*@latest' | sort -u`)
 		earlier := run(t, clone, "git rev-parse v1.999.0~")
 		got := run(t, t.TempDir(), "go mod init example.com/team; go get "+module+"@"+earlier+"; "+upgrade+"; go list -m "+module)
 		if want := module + " v1.999.0"; got != want {
@@ -113,17 +112,15 @@ func TestInstall(t *testing.T) {
 	})
 }
 
-// goInstall runs the manual's "go install" commands with the given version query, and returns the
+// goInstall runs the documented "go install" commands with the given version query, and returns the
 // directory of the binaries.
 func goInstall(t *testing.T, clone, query string) (bin string) {
 	bin = t.TempDir()
 	t.Setenv("GOBIN", bin)
-	manual, err := os.ReadFile(filepath.Join(clone, "docs", "README.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, match := range regexp.MustCompile(`(go install \S+@)latest`).FindAllStringSubmatch(string(manual), -1) {
-		run(t, bin, match[1]+query)
+	// The commands are in CONTRIBUTING.md until the first release is published.
+	commands := run(t, clone, `cat docs/README.md CONTRIBUTING.md | grep -o '^go install [a-z./]*@' | sort -u`)
+	for command := range strings.SplitSeq(commands, "\n") {
+		run(t, bin, command+query)
 	}
 	return bin
 }
