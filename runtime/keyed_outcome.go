@@ -119,7 +119,7 @@ func (k *keyedRequest) needsSeal(a *attempt, response *storedResponse) bool {
 
 // readableOutcome returns an outcome with the declared headers and a body without secrets.
 func (k *keyedRequest) readableOutcome(a *attempt, response storedResponse) *store.Outcome {
-	o := k.state.responses.New(a.status, a.header)
+	o := outcome.New(a.status, k.state.responses.SafeHeader(a.header))
 	if outcome.DeletesCookies(response.Header) {
 		o.Header["Set-Cookie"] = response.Header["Set-Cookie"]
 	}

@@ -20,6 +20,9 @@ import (
 // this capitalization.
 var replayedHeaders = []string{"Content-Type", "ETag", "Location"}
 
+// IsAlwaysReplayed reports whether a header is Content-Type, ETag or Location.
+func IsAlwaysReplayed(name string) bool { return slices.Contains(replayedHeaders, name) }
+
 // NormalizeHeader respells Content-Type, ETag and Location as records have them.
 func NormalizeHeader(header http.Header) {
 	for name, values := range header {
@@ -65,25 +68,23 @@ type Policy struct {
 	VendsConfig bool
 }
 
-// New returns an outcome with the headers that a replay needs. It has no body yet; see SetBody.
-func (p *Policy) New(status int, header http.Header) *store.Outcome {
-	o := &store.Outcome{Status: status, Header: http.Header{}, Kind: store.KindOmitted}
+// SafeHeader returns a copy of the headers that a replay needs, except those with a signed URL.
+func (p *Policy) SafeHeader(header http.Header) http.Header {
+	safe := http.Header{}
 	for name, values := range header {
 		if p.IsReplayed(name) && (!slices.ContainsFunc(values, IsSigned) || p.IsStoredField(name)) {
-			o.Header[name] = slices.Clone(values)
+			safe[name] = slices.Clone(values)
 		}
 	}
-	o.Header.Del("Content-Encoding")
-	o.Header.Del("Content-Length")
-	return o
+	return safe
 }
 
 // IsReplayed reports whether a header is Content-Type, ETag, Location or one of p.Headers.
 func (p *Policy) IsReplayed(name string) bool {
-	return slices.Contains(replayedHeaders, name) || slices.Contains(p.Headers, http.CanonicalHeaderKey(name))
+	return IsAlwaysReplayed(name) || slices.Contains(p.Headers, http.CanonicalHeaderKey(name))
 }
 
-// HasTokenInURL reports whether a header that New would keep has a URL with a token.
+// HasTokenInURL reports whether a header that SafeHeader would keep has a URL with a token.
 func (p *Policy) HasTokenInURL(header http.Header) bool {
 	for name, values := range header {
 		if p.IsReplayed(name) && !p.IsStoredField(name) && secretname.TokensInURL(strings.Join(values, " ")) != nil {
@@ -129,6 +130,13 @@ func (p *Policy) secretsIn(field string, body []byte, isError bool) []Secret {
 // IsStoredField reports whether name is one of p.StoredFields, in any case.
 func (p *Policy) IsStoredField(name string) bool {
 	return slices.ContainsFunc(p.StoredFields, func(stored string) bool { return strings.EqualFold(stored, name) })
+}
+
+// New returns an outcome that takes ownership of header. It has no body yet; see SetBody.
+func New(status int, header http.Header) *store.Outcome {
+	header.Del("Content-Encoding")
+	header.Del("Content-Length")
+	return &store.Outcome{Status: status, Header: header, Kind: store.KindOmitted}
 }
 
 // SetBody stores a copy of body in an outcome, compressing it if it is large.

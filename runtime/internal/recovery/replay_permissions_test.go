@@ -16,7 +16,7 @@ import (
 
 // checkReplayOf stores a response with exactly the given note and decides whether r may replay it.
 func checkReplayOf(r *recovery.Recovery, status int, body string, note outcome.Note) recovery.ReplayCheck {
-	stored := r.Operation.Responses.New(status, nil)
+	stored := outcome.New(status, http.Header{})
 	outcome.SetBody(stored, []byte(body))
 	note.AddTo(stored)
 	return r.CheckReplay(&recovery.History{Key: "key"}, stored)

@@ -1,6 +1,7 @@
 package recovery_test
 
 import (
+	"net/http"
 	"strings"
 	"testing"
 
@@ -12,7 +13,7 @@ import (
 
 // checkReplay stores a response to Alice and decides whether r may replay it.
 func checkReplay(r *recovery.Recovery, body string, note outcome.Note) recovery.ReplayCheck {
-	stored := r.Operation.Responses.New(200, nil)
+	stored := outcome.New(200, http.Header{})
 	outcome.SetBody(stored, []byte(body))
 	note.Credentials = binding.Digest("key", "authorization\nBearer alice")
 	note.AddTo(stored)
