@@ -12,8 +12,8 @@ import (
 	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/internal/wire/pathtemplate"
 	"github.com/onceberg/onceberg/runtime/internal/entry"
-	"github.com/onceberg/onceberg/runtime/internal/outcome"
 	"github.com/onceberg/onceberg/runtime/internal/pathmatch"
+	"github.com/onceberg/onceberg/runtime/internal/redact"
 )
 
 // endpoint is an operation that a server serves, with the data that the guard derives from it.
@@ -25,7 +25,7 @@ type endpoint struct {
 	// route is the same for an element of IcebergOperations and its generated counterpart.
 	route string
 	// responses is nil without a guard.
-	responses *outcome.Policy
+	responses *redact.Policy
 	// isIceberg is true for Iceberg's own operations, as opposed to a team's additions and other APIs.
 	isIceberg bool
 }

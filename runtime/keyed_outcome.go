@@ -11,6 +11,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/internal/outcome"
 	"github.com/onceberg/onceberg/runtime/internal/proof"
+	"github.com/onceberg/onceberg/runtime/internal/redact"
 	"github.com/onceberg/onceberg/store"
 )
 
@@ -29,18 +30,18 @@ import (
 func (op *Operation) isAlwaysSealed() bool { return op.CheckKey != nil || len(op.Passwords) > 0 }
 
 // policyOf returns the operation's settings that determine what its records contain.
-func policyOf(op *Operation) *outcome.Policy {
-	policy := &outcome.Policy{
+func policyOf(op *Operation) *redact.Policy {
+	policy := &redact.Policy{
 		Headers:       op.Headers,
 		SecretHeaders: op.SecretHeaders,
 		StoredFields:  op.StoredFields,
 		IsIceberg:     op.CheckKey == nil, // only other specs describe their keys
 	}
 	for _, secret := range op.Secrets {
-		policy.Secrets = append(policy.Secrets, outcome.Secret(secret))
+		policy.Secrets = append(policy.Secrets, redact.Secret(secret))
 	}
 	for _, secret := range op.ErrorSecrets {
-		policy.ErrorSecrets = append(policy.ErrorSecrets, outcome.Secret(secret))
+		policy.ErrorSecrets = append(policy.ErrorSecrets, redact.Secret(secret))
 	}
 	return policy
 }
@@ -129,10 +130,10 @@ func (k *keyedRequest) readableOutcome(a *attempt, response storedResponse) *sto
 	case !response.Succeeded: // an error message may quote a signed URL
 		response.Body = secretname.WithoutSignatures(response.Body)
 	case k.state.isIceberg || k.state.rule() != nil:
-		var secrets []outcome.Secret
+		var secrets []redact.Secret
 		secrets, omit = k.recovery().FindSecrets(response.Body, &response.note)
 		if len(response.Body) > 0 && len(secrets) > 0 {
-			response.Body, response.hasBody = outcome.RemoveSecrets(response.Body, secrets)
+			response.Body, response.hasBody = redact.RemoveSecrets(response.Body, secrets)
 		}
 	}
 	if !omit {

@@ -2,7 +2,6 @@ package outcome_test
 
 import (
 	"net/http"
-	"reflect"
 	"strings"
 	"testing"
 
@@ -11,21 +10,6 @@ import (
 )
 
 func jsonHeader() http.Header { return http.Header{"Content-Type": {"application/json"}} }
-
-func TestOnlyReplayHeadersAreStored(t *testing.T) {
-	policy := outcome.Policy{Headers: []string{"X-Declared", "Content-Length"}}
-	header := http.Header{"ETag": {"1"}, "X-Declared": {"2"}, "Set-Cookie": {"3"}, "Content-Length": {"4"}, "Location": {signedURL}}
-	got := outcome.New(201, policy.SafeHeader(header))
-	header["ETag"][0] = "changed later"
-	want := &store.Outcome{Status: 201, Kind: "omitted", Header: http.Header{"ETag": {"1"}, "X-Declared": {"2"}}}
-	if !reflect.DeepEqual(got, want) {
-		t.Errorf("New = %+v, want %+v", got, want)
-	}
-	policy.StoredFields = []string{"location"}
-	if policy.SafeHeader(header).Get("Location") != signedURL {
-		t.Error("SafeHeader dropped or changed the Location header, want it stored because it is in StoredFields")
-	}
-}
 
 func TestBodyRoundTrip(t *testing.T) {
 	for body, kind := range map[string]store.Kind{

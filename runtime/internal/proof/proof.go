@@ -18,6 +18,7 @@ import (
 
 	"github.com/onceberg/onceberg/internal/wire/secretname"
 	"github.com/onceberg/onceberg/runtime/internal/outcome"
+	"github.com/onceberg/onceberg/runtime/internal/redact"
 )
 
 // Response is a handler's response.
@@ -71,7 +72,7 @@ func (r *Request) isSecret(name string, values []string) bool {
 	if name == "Set-Cookie" || r.Policy.IsStoredField(name) {
 		return false
 	}
-	if slices.Contains(r.Policy.SecretHeaders, name) || slices.ContainsFunc(values, outcome.IsSigned) {
+	if slices.Contains(r.Policy.SecretHeaders, name) || slices.ContainsFunc(values, redact.IsSigned) {
 		return true
 	}
 	return r.Policy.IsReplayed(name) && slices.ContainsFunc(values, r.hasNewToken)

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
-	"github.com/onceberg/onceberg/runtime/internal/outcome"
 	"github.com/onceberg/onceberg/runtime/internal/proof"
+	"github.com/onceberg/onceberg/runtime/internal/redact"
 )
 
 const (
@@ -119,15 +119,15 @@ func TestRules(t *testing.T) {
 		"declared cookie for a user":    {principal: "ann", declaresCookies: true, header: "Set-Cookie: a=b", needsProof: true, withholdsHeader: true},
 		"deleted cookie":                {header: "Set-Cookie: sid=; Max-Age=0"},
 	} {
-		policy := &outcome.Policy{
+		policy := &redact.Policy{
 			Headers: []string{"X-Receipt"}, SecretHeaders: []string{"X-Pin"},
 			StoredFields: []string{"X-Share-Token"},
 		}
 		if strings.Contains(c.body, "voucher") {
-			policy.Secrets = []outcome.Secret{{Pointer: "/voucher"}}
+			policy.Secrets = []redact.Secret{{Pointer: "/voucher"}}
 		}
 		if strings.Contains(c.body, "receipt") {
-			policy.ErrorSecrets = []outcome.Secret{{Pointer: "/receipt"}}
+			policy.ErrorSecrets = []redact.Secret{{Pointer: "/receipt"}}
 		}
 		if c.declaresCookies {
 			policy.SecretHeaders = []string{"Set-Cookie"}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/onceberg/onceberg/internal/wire/secretname"
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
-	"github.com/onceberg/onceberg/runtime/internal/outcome"
+	"github.com/onceberg/onceberg/runtime/internal/redact"
 )
 
 // Request is a keyed request, with what the spec says about its operation.
@@ -18,7 +18,7 @@ type Request struct {
 	Key       string // the record's, which is a UUID
 	Principal string
 
-	Policy *outcome.Policy
+	Policy *redact.Policy
 	// Passwords and Tokens name the request's secret parameters and body fields.
 	Passwords, Tokens []string
 	// Schemes lists the fields of the spec's security schemes, which a retry may change.

@@ -8,6 +8,7 @@ import (
 	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/runtime/internal/outcome"
 	"github.com/onceberg/onceberg/runtime/internal/recovery"
+	"github.com/onceberg/onceberg/runtime/internal/redact"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
@@ -103,7 +104,7 @@ func TestPartialRuleRenewsSecrets(t *testing.T) {
 	rule := iceberg.Declared{Effect: "unknown", Load: tableTemplate, Returns: []string{"metadata"}}
 	withCatalog(t, "the secret is outside the metadata", func(t *testing.T, c *catalog) {
 		r := c.receiveOperation(declare(t, "POST", rule), "")
-		r.Operation.Responses.Secrets = []outcome.Secret{{Pointer: "/grant"}}
+		r.Operation.Responses.Secrets = []redact.Secret{{Pointer: "/grant"}}
 		c.tables[table] = `{"grant":"new",` + tableAt("a", 1)[1:]
 		got := checkReplay(r, tableAt("a", 1), outcome.Note{UUID: "a", HadSecrets: true})
 		wantSuccess(t, got.Success, c.tables[table])

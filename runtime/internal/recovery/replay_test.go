@@ -8,6 +8,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/binding"
 	"github.com/onceberg/onceberg/runtime/internal/outcome"
 	"github.com/onceberg/onceberg/runtime/internal/recovery"
+	"github.com/onceberg/onceberg/runtime/internal/redact"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
@@ -53,7 +54,7 @@ func TestReplayRenewsCredentialsOnlyForSameTable(t *testing.T) {
 		var note outcome.Note
 		response := []byte(withSecret("a", "expired"))
 		secrets, _ := r.FindSecrets(response, &note)
-		safe, _ := outcome.RemoveSecrets(response, secrets)
+		safe, _ := redact.RemoveSecrets(response, secrets)
 		equal(t, "note", note, outcome.Note{UUID: "a", HadSecrets: true})
 		equal(t, "the secret is stored", strings.Contains(string(safe), "expired"), false)
 

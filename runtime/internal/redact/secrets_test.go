@@ -1,14 +1,33 @@
-package outcome_test
+package redact_test
 
 import (
+	"net/http"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/onceberg/onceberg/runtime/internal/outcome"
+	"github.com/onceberg/onceberg/runtime/internal/redact"
+	"github.com/onceberg/onceberg/store"
 )
 
 const signedURL = "https://bucket.example/file?X-Amz-Signature=0123456789abcdef"
+
+func TestOnlyReplayHeadersAreStored(t *testing.T) {
+	policy := redact.Policy{Headers: []string{"X-Declared", "Content-Length"}}
+	header := http.Header{"ETag": {"1"}, "X-Declared": {"2"}, "Set-Cookie": {"3"}, "Content-Length": {"4"}, "Location": {signedURL}}
+	got := outcome.New(201, policy.SafeHeader(header))
+	header["ETag"][0] = "changed later"
+	want := &store.Outcome{Status: 201, Kind: "omitted", Header: http.Header{"ETag": {"1"}, "X-Declared": {"2"}}}
+	if !reflect.DeepEqual(got, want) {
+		t.Errorf("New = %+v, want %+v", got, want)
+	}
+	policy.StoredFields = []string{"location"}
+	if policy.SafeHeader(header).Get("Location") != signedURL {
+		t.Error("SafeHeader dropped or changed the Location header, want it stored because it is in StoredFields")
+	}
+}
 
 func TestRemoveSecrets(t *testing.T) {
 	for _, c := range []struct {
@@ -33,11 +52,11 @@ func TestRemoveSecrets(t *testing.T) {
 		{"/s", false, `[{"s":1}]`, ""},
 		{"/s", false, `"text"`, ""},
 	} {
-		secrets := []outcome.Secret{{Pointer: c.pointer, Entries: c.entries}}
-		if got, ok := outcome.RemoveSecrets([]byte(c.body), secrets); string(got) != c.want || ok != (c.want != "") {
+		secrets := []redact.Secret{{Pointer: c.pointer, Entries: c.entries}}
+		if got, ok := redact.RemoveSecrets([]byte(c.body), secrets); string(got) != c.want || ok != (c.want != "") {
 			t.Errorf("RemoveSecrets(%s, %s) = %s, %v, want %s", c.body, c.pointer, got, ok, c.want)
 		}
-		if got := outcome.HasSecret([]byte(c.body), secrets); got != (c.body != c.want) {
+		if got := redact.HasSecret([]byte(c.body), secrets); got != (c.body != c.want) {
 			t.Errorf("HasSecret(%s, %s) = %v, want %v", c.body, c.pointer, got, !got)
 		}
 	}
@@ -45,10 +64,10 @@ func TestRemoveSecrets(t *testing.T) {
 
 func TestPolicySelectsSecretFields(t *testing.T) {
 	const body = `{"a/b":["plain","` + signedURL + `"],"s3.secret-access-key":"x","config":{"token":"01234567","region":"r"},"storage-credentials":[{}]}`
-	for want, policy := range map[string]outcome.Policy{
+	for want, policy := range map[string]redact.Policy{
 		"/a~1b/1 /s3.secret-access-key /config/token":                      {},
 		"/a~1b/1 /s3.secret-access-key /config/token /storage-credentials": {IsIceberg: true},
-		"/declared /s3.secret-access-key /config/token":                    {Secrets: []outcome.Secret{{Pointer: "/declared"}}, StoredFields: []string{"a/b"}},
+		"/declared /s3.secret-access-key /config/token":                    {Secrets: []redact.Secret{{Pointer: "/declared"}}, StoredFields: []string{"a/b"}},
 	} {
 		var pointers []string
 		for _, secret := range policy.SecretsIn([]byte(body)) {
@@ -61,7 +80,7 @@ func TestPolicySelectsSecretFields(t *testing.T) {
 }
 
 func TestOrdinaryDataIsNotSecret(t *testing.T) {
-	policy := outcome.Policy{IsIceberg: true}
+	policy := redact.Policy{IsIceberg: true}
 	for name, body := range map[string]string{
 		"a branch named like a secret":    `{"refs":{"session":{"snapshot-id":1}}}`,
 		"a number named like a setting":   `{"s3.session-count":1}`,
@@ -71,7 +90,7 @@ func TestOrdinaryDataIsNotSecret(t *testing.T) {
 		"a flag named like credentials":   `{"vends-credentials":true}`,
 		"plain text without a signed URL": `done`,
 	} {
-		if secrets := policy.SecretsIn([]byte(body)); outcome.HasSecret([]byte(body), secrets) {
+		if secrets := policy.SecretsIn([]byte(body)); redact.HasSecret([]byte(body), secrets) {
 			t.Errorf("%s: HasSecret(%s, %v) = true, want false", name, body, secrets)
 		}
 	}
@@ -93,15 +112,15 @@ func TestUnknownRandomSettingIsNotStored(t *testing.T) {
 		`{"config":{"gcs.project-id":` + long + `,"workers":"4"}}`:                        false,
 		`{"metadata":{"properties":{"comment":` + long + `}}}`:                            false,
 	} {
-		if got := (&outcome.Policy{IsIceberg: true, VendsConfig: true}).HasSecret([]byte(body)); got != want {
+		if got := (&redact.Policy{IsIceberg: true, VendsConfig: true}).HasSecret([]byte(body)); got != want {
 			t.Errorf("HasSecret(%s) = %t, want %t", body, got, want)
 		}
 	}
 }
 
 func TestSecretsInFieldMatchesWholeBody(t *testing.T) {
-	policy := outcome.Policy{IsIceberg: true}
-	for value, want := range map[string][]outcome.Secret{
+	policy := redact.Policy{IsIceberg: true}
+	for value, want := range map[string][]redact.Secret{
 		`{"properties":{"owner":"a?b"}}`:             nil,
 		`{"properties":{"token":"x"}}`:               {{Pointer: "/metadata/properties/token"}},
 		`{"a":["` + signedURL + `"]}`:                {{Pointer: "/metadata/a/0"}},
