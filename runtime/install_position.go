@@ -54,7 +54,7 @@ func (g *Guard) locate(r *http.Request, point *entry.Point, state *requestState,
 // countsAsCatalog reports whether the guard may send catalog subrequests for an operation that has
 // no rule.
 func countsAsCatalog(p entry.Position, op *Operation) bool {
-	if op.needsPrincipal() { // not part of Iceberg's API
+	if op.Idempotent && op.isNonIceberg() {
 		return false
 	}
 	return p.IsProtected || op.Idempotent || op.Rule != nil

@@ -162,7 +162,7 @@ func (k *keyedRequest) keyedCredentials(credentials []string) []string {
 // comparedCredentials returns the credentials that a retry without a principal must repeat. They
 // include trackers' cookies unless the key is random, because guests may share any other key.
 func (k *keyedRequest) comparedCredentials() []string {
-	if k.state.op.CheckKey != nil && k.proofRequest("").HasRandomKey() {
+	if k.state.op.isNonIceberg() && k.proofRequest("").HasRandomKey() {
 		return identity.WithoutTrackers(k.caller.Credentials())
 	}
 	return k.caller.Credentials()

@@ -25,9 +25,8 @@ import (
 // that it comes from the first caller; see package proof. An addition to Iceberg's spec is sealed if
 // it declares a password, or returns a new cookie or a secret that a replay can't load.
 
-// isAlwaysSealed reports whether op's responses are sealed whatever they contain. Only other specs
-// describe their keys.
-func (op *Operation) isAlwaysSealed() bool { return op.CheckKey != nil || len(op.Passwords) > 0 }
+// isAlwaysSealed reports whether op's responses are sealed whatever they contain.
+func (op *Operation) isAlwaysSealed() bool { return op.isNonIceberg() || len(op.Passwords) > 0 }
 
 // policyOf returns the operation's settings that determine what its records contain.
 func policyOf(op *Operation) *redact.Policy {
@@ -35,7 +34,7 @@ func policyOf(op *Operation) *redact.Policy {
 		Headers:       op.Headers,
 		SecretHeaders: op.SecretHeaders,
 		StoredFields:  op.StoredFields,
-		IsIceberg:     op.CheckKey == nil, // only other specs describe their keys
+		IsIceberg:     !op.isNonIceberg(),
 	}
 	for _, secret := range op.Secrets {
 		policy.Secrets = append(policy.Secrets, redact.Secret(secret))
@@ -208,7 +207,7 @@ func (k *keyedRequest) proofCredentials() proof.Credentials {
 func (k *keyedRequest) newNote(a *attempt) (note outcome.Note) {
 	if bound := Principal(k.r.Context()); bound != "" {
 		// Authentication behind the guard replaced a placeholder, such as "guest", that callers share.
-		if name := a.principal.Name(); name != "" && name != bound && k.state.op.needsPrincipal() {
+		if name := a.principal.Name(); name != "" && name != bound && k.state.op.isNonIceberg() {
 			note.Principal = k.digest(name)
 		}
 		return note
@@ -226,7 +225,7 @@ func (k *keyedRequest) newNote(a *attempt) (note outcome.Note) {
 // warnAboutLatePrincipal logs once that the server authenticates behind the guard. A replay never
 // gets that far, so it is withheld unless a subrequest authenticates the caller instead.
 func (k *keyedRequest) warnAboutLatePrincipal() {
-	isUnchecked := k.state.op.needsPrincipal() || k.state.position.ReliesOnHooks
+	isUnchecked := k.state.op.isNonIceberg() || k.state.position.ReliesOnHooks
 	if isUnchecked && !k.g.hasLatePrincipal.Swap(true) {
 		k.g.cfg.Logger.Error("WithPrincipal was called after the guard, so retries get 500 instead of a replay; install Middleware and Protect as in "+
 			"https://github.com/onceberg/onceberg/blob/main/docs/library/existing-server.md#authentication-on-a-group-or-route (logged once)",

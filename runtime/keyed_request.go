@@ -106,7 +106,7 @@ func (k *keyedRequest) serveKeyed() error {
 
 // noteCaller adds the caller's credentials to the reservation if nothing else identifies the caller.
 func (k *keyedRequest) noteCaller() {
-	if k.state.op.needsPrincipal() && Principal(k.r.Context()) == "" && !k.g.cfg.SingleUser {
+	if k.state.op.isNonIceberg() && Principal(k.r.Context()) == "" && !k.g.cfg.SingleUser {
 		k.history.NoteCaller(k.keyedCredentials(k.comparedCredentials()))
 	}
 }
@@ -135,7 +135,7 @@ func (k *keyedRequest) checkSetup() error {
 
 // lifetime returns how long the client may retry with its key.
 func (k *keyedRequest) lifetime() time.Duration {
-	if k.state.op.needsPrincipal() {
+	if k.state.op.isNonIceberg() {
 		return k.g.otherLifetime
 	}
 	return k.g.cfg.Lifetime
@@ -248,7 +248,7 @@ func (k *keyedRequest) respondFromRecord(record *store.Record) (done bool, err e
 	if !same || !k.secret().HasSameTenant(record.Binding, k.entryRequest()) {
 		// This may still be the first caller. A guard without an entry point binds the key to the headers
 		// that middleware has set, and a commit's retry may reach another node under another address.
-		mayBeOtherNode := k.state.op.declaresHost() && !k.state.op.needsPrincipal()
+		mayBeOtherNode := k.state.op.declaresHost() && !k.state.op.isNonIceberg()
 		if same && (mayBeOtherNode || k.secret().HasSameTenant(record.Binding, k.r)) {
 			return true, k.g.overrideRejection(k.r, k.state.op, k.keyReusedError())
 		}
@@ -309,8 +309,7 @@ func (k *keyedRequest) inProgressStatus() int {
 	case InProgress503:
 		return http.StatusServiceUnavailable
 	case InProgressAuto:
-		isOtherAPI := k.state.op.CheckKey != nil // only other specs describe their keys
-		if k.state.op.StateUnknown || !isOtherAPI {
+		if k.state.op.StateUnknown || !k.state.op.isNonIceberg() {
 			return http.StatusServiceUnavailable
 		}
 	}
@@ -366,7 +365,7 @@ func (k *keyedRequest) checkNewKey() (done bool, err error) {
 		k.state.op.KeyHeader, FormatDuration(k.key.Claim.Retain))
 
 	// A 400 would make the client delete the files of a commit that an earlier attempt applied.
-	isIcebergCommit := k.state.op.StateUnknown && k.state.op.CheckKey == nil
+	isIcebergCommit := k.state.op.StateUnknown && !k.state.op.isNonIceberg()
 	if isIcebergCommit {
 		return true, stateUnknownError("stale-key", message, nil)
 	}
