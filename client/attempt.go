@@ -287,8 +287,8 @@ func (l *retryLoop) isMisleadingRedirect(status int) bool {
 	}
 	// See Other points to the result of a request, except for Iceberg's operations, which never
 	// answer that way. Only other specs describe their keys.
-	isOtherAPI := slices.ContainsFunc(l.options.Operations, func(op *runtime.Operation) bool { return op.CheckKey != nil })
-	isIceberg := !isOtherAPI && l.standard.Effect != iceberg.Opaque
+	isNonIceberg := slices.ContainsFunc(l.options.Operations, func(op *runtime.Operation) bool { return op.CheckKey != nil })
+	isIceberg := !isNonIceberg && l.standard.Effect != iceberg.Opaque
 	return isIceberg || status != http.StatusSeeOther
 }
 

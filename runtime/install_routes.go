@@ -26,15 +26,15 @@ type endpoint struct {
 	route string
 	// responses is nil without a guard.
 	responses *redact.Policy
-	// isIceberg is true for Iceberg's own operations, as opposed to a team's additions and other APIs.
-	isIceberg bool
+	// isAlwaysReadable is true for Iceberg's own operations, as opposed to a team's additions and other APIs.
+	isAlwaysReadable bool
 }
 
 func newEndpoint(op *Operation) endpoint {
 	standard := iceberg.Identify(op.ID, op.Method, op.Path)
 	recognized, _, _ := iceberg.Recognize(op.Method, op.Path)
 	isKeyedInSpec := standard.IsKnown() || (recognized.IsKnown() && recognized.Effect != iceberg.NoChange)
-	isIceberg := isKeyedInSpec && !op.isAlwaysSealed()
+	isAlwaysReadable := isKeyedInSpec && !op.isAlwaysSealed()
 	if op.Rule != nil {
 		// An invalid rule resolves to an opaque one, so the error can be ignored.
 		declared, _ := iceberg.Declared(*op.Rule).Resolve(op.Method, op.Path, op.Status)
@@ -45,8 +45,8 @@ func newEndpoint(op *Operation) endpoint {
 		standard.Rule = iceberg.Rule{}
 	}
 	policy := policyOf(op)
-	policy.VendsConfig = isIceberg || standard.ReturnsObject()
-	return endpoint{op, &standard, op.routeWithoutNames(), policy, isIceberg}
+	policy.VendsConfig = isAlwaysReadable || standard.ReturnsObject()
+	return endpoint{op, &standard, op.routeWithoutNames(), policy, isAlwaysReadable}
 }
 
 // rule returns the operation's rule, or nil if the guard doesn't know how to load its object. The

@@ -31,10 +31,10 @@ func (op *Operation) isAlwaysSealed() bool { return op.isNonIceberg() || len(op.
 // policyOf returns the operation's settings that determine what its records contain.
 func policyOf(op *Operation) *redact.Policy {
 	policy := &redact.Policy{
-		Headers:       op.Headers,
-		SecretHeaders: op.SecretHeaders,
-		StoredFields:  op.StoredFields,
-		IsIceberg:     !op.isNonIceberg(),
+		Headers:          op.Headers,
+		SecretHeaders:    op.SecretHeaders,
+		StoredFields:     op.StoredFields,
+		UsesIcebergNames: !op.isNonIceberg(),
 	}
 	for _, secret := range op.Secrets {
 		policy.Secrets = append(policy.Secrets, redact.Secret(secret))
@@ -70,7 +70,7 @@ func (k *keyedRequest) outcomeOf(a *attempt) *store.Outcome {
 // responseToStore returns the handler's summary, or else the decompressed body that the client gets.
 func (k *keyedRequest) responseToStore(a *attempt) storedResponse {
 	response := storedResponse{Response: proof.Response{Succeeded: a.succeeded}, note: k.newNote(a)}
-	if !k.state.isIceberg {
+	if !k.state.isAlwaysReadable {
 		response.Header = outcome.WholeHeader(a.header, k.preset)
 	}
 	response.isSummary = a.state.summarized && a.succeeded
@@ -100,7 +100,7 @@ func (k *keyedRequest) needsSeal(a *attempt, response *storedResponse) bool {
 	if k.state.op.isAlwaysSealed() {
 		return true
 	}
-	if k.state.isIceberg || !response.hasBody {
+	if k.state.isAlwaysReadable || !response.hasBody {
 		return false
 	}
 	request := k.proofRequest(a.principal.Name())
@@ -128,7 +128,7 @@ func (k *keyedRequest) readableOutcome(a *attempt, response storedResponse) *sto
 	case !response.hasBody:
 	case !response.Succeeded: // an error message may quote a signed URL
 		response.Body = secretname.WithoutSignatures(response.Body)
-	case k.state.isIceberg || k.state.rule() != nil:
+	case k.state.isAlwaysReadable || k.state.rule() != nil:
 		var secrets []redact.Secret
 		secrets, omit = k.recovery().FindSecrets(response.Body, &response.note)
 		if len(response.Body) > 0 && len(secrets) > 0 {

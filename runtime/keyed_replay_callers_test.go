@@ -337,7 +337,7 @@ func TestDeclaredHostIsCompared(t *testing.T) {
 	}
 }
 
-func TestOtherAPIsKeepRecordsForADay(t *testing.T) {
+func TestNonIcebergAPIsKeepRecordsForADay(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
 		op               *runtime.Operation

@@ -92,7 +92,7 @@ func (k *keyedRequest) serveKeyed() error {
 	k.key = g.keys.New(claim, requestLog{g.cfg.Logger, state})
 	k.key.Claim.Retry = k.keyAge() > retryAge
 	k.history.Key = key
-	if !state.isIceberg && len(k.w.Header()) > 0 {
+	if !state.isAlwaysReadable && len(k.w.Header()) > 0 {
 		k.preset = k.w.Header().Clone()
 	}
 	k.noteCaller()
@@ -136,7 +136,7 @@ func (k *keyedRequest) checkSetup() error {
 // lifetime returns how long the client may retry with its key.
 func (k *keyedRequest) lifetime() time.Duration {
 	if k.state.op.isNonIceberg() {
-		return k.g.otherLifetime
+		return k.g.nonIcebergLifetime
 	}
 	return k.g.cfg.Lifetime
 }

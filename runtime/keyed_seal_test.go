@@ -212,7 +212,7 @@ func TestSummaryIsSealed(t *testing.T) {
 	})
 }
 
-func TestOtherAPIWithIcebergsNamesIsSealed(t *testing.T) {
+func TestNonIcebergAPIWithIcebergsNamesIsSealed(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		op := newSignUp()

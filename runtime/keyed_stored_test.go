@@ -44,7 +44,7 @@ func newStoredServer(t *testing.T, records store.Store, handler runtime.Handler)
 
 // The catalog server's fixtures have no sealed response or salted hash, because Iceberg's operations
 // use neither. Never edit a record in this fixture; add those of a new format.
-func TestStoredRecordsOfOtherAPIs(t *testing.T) {
+func TestStoredRecordsOfNonIcebergAPIs(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("testdata/records.json")
 	if err != nil {

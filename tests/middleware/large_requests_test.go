@@ -299,7 +299,7 @@ func TestLargeRequestReachesHandler(t *testing.T) {
 }
 
 // The server rejects every path but those of its public operations, and has no listNamespaces.
-func TestPublicRequestOnOtherAPI(t *testing.T) {
+func TestPublicRequestOnNonIcebergAPI(t *testing.T) {
 	t.Parallel()
 	order := keyed("POST", "/orders", 201, nil)
 	order.CheckKey = func(string) error { return nil }
@@ -338,7 +338,7 @@ func TestPublicRequestOnOtherAPI(t *testing.T) {
 }
 
 // Another API on the same guard doesn't exempt the catalog's keyless operations from the check.
-func TestLargeAnonymousReportBesideOtherAPI(t *testing.T) {
+func TestLargeAnonymousReportBesideNonIcebergAPI(t *testing.T) {
 	t.Parallel()
 	order := keyed("POST", "/orders", 201, nil)
 	order.CheckKey = func(string) error { return nil }

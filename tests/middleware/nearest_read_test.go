@@ -54,8 +54,8 @@ func TestReplayIsAuthorizedByNearestRead(t *testing.T) {
 		e.Any("/*", echo.WrapHandler(h))
 		return e
 	}
-	otherAPI := keyed("POST", "/orders/{id}/cancel", 200, unknown)
-	otherAPI.CheckKey = func(string) error { return nil }
+	nonIceberg := keyed("POST", "/orders/{id}/cancel", 200, unknown)
+	nonIceberg.CheckKey = func(string) error { return nil }
 	for name, c := range map[string]struct {
 		operations    []*runtime.Operation
 		request, read string
@@ -81,7 +81,7 @@ func TestReplayIsAuthorizedByNearestRead(t *testing.T) {
 			request:    "PUT " + tableURL + "/tags", read: tableURL,
 		},
 		"code of earlier releases": {operations: withReads(keyed("PUT", table, 200, nil), list, table), request: "PUT " + tableURL, read: tableURL},
-		"another API":              {operations: withReads(otherAPI, "/orders", "/orders/{id}"), request: "POST /orders/1/cancel", read: "/orders/1", notIn: "Protect"},
+		"another API":              {operations: withReads(nonIceberg, "/orders", "/orders/{id}"), request: "POST /orders/1/cancel", read: "/orders/1", notIn: "Protect"},
 	} {
 		for position, serve := range servers {
 			if strings.Contains(c.notIn, position) {

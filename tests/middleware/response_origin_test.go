@@ -34,7 +34,7 @@ func TestUncheckedPageInTransactionIsNotReportedAsApplied(t *testing.T) {
 }
 
 // For other APIs the guard must run after authentication, so the rejection is the handler's.
-func TestOtherAPIReplaysRejectionThatIgnoredBody(t *testing.T) {
+func TestNonIcebergAPIReplaysRejectionThatIgnoredBody(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		guard := newGuard(t, runtime.Config{Mode: runtime.ModeTransactional})

@@ -144,7 +144,7 @@ func TestOwnRouteWithLongestPathIsKept(t *testing.T) {
 	})
 }
 
-func TestOtherAPIGets404And405(t *testing.T) {
+func TestNonIcebergAPIGets404And405(t *testing.T) {
 	forEach(t, versions, func(t *testing.T, v version) {
 		guard, _ := newGuard(t)
 		s := newShop(v, signIn)

@@ -19,7 +19,7 @@ func (c *catalog) receiveWithoutRule() *recovery.Recovery {
 func TestOldKeyWithoutRuleRunsOnlyOnce(t *testing.T) {
 	withCatalog(t, "another API", func(t *testing.T, c *catalog) {
 		r := c.receiveWithoutRule()
-		r.Operation = recovery.Operation{IsOtherAPI: true}
+		r.Operation = recovery.Operation{IsNonIceberg: true}
 		r.Position.IsProtected = true
 		h := &recovery.History{PredatesGuard: true}
 		equal(t, "action without a record", decideRerun(r, h), verdict.Run)

@@ -24,8 +24,8 @@ type Policy struct {
 	// StoredFields names fields and headers to store even if they look like secrets. It doesn't
 	// override Secrets.
 	StoredFields []string
-	// IsIceberg is true if fields such as "config" have their Iceberg meaning.
-	IsIceberg bool
+	// UsesIcebergNames is true if fields such as "config" have their Iceberg meaning.
+	UsesIcebergNames bool
 	// VendsConfig is true if that field is a table's or view's, which may hold credentials under any name.
 	VendsConfig bool
 }

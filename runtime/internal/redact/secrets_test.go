@@ -66,7 +66,7 @@ func TestPolicySelectsSecretFields(t *testing.T) {
 	const body = `{"a/b":["plain","` + signedURL + `"],"s3.secret-access-key":"x","config":{"token":"01234567","region":"r"},"storage-credentials":[{}]}`
 	for want, policy := range map[string]redact.Policy{
 		"/a~1b/1 /s3.secret-access-key /config/token":                      {},
-		"/a~1b/1 /s3.secret-access-key /config/token /storage-credentials": {IsIceberg: true},
+		"/a~1b/1 /s3.secret-access-key /config/token /storage-credentials": {UsesIcebergNames: true},
 		"/declared /s3.secret-access-key /config/token":                    {Secrets: []redact.Secret{{Pointer: "/declared"}}, StoredFields: []string{"a/b"}},
 	} {
 		var pointers []string
@@ -80,7 +80,7 @@ func TestPolicySelectsSecretFields(t *testing.T) {
 }
 
 func TestOrdinaryDataIsNotSecret(t *testing.T) {
-	policy := redact.Policy{IsIceberg: true}
+	policy := redact.Policy{UsesIcebergNames: true}
 	for name, body := range map[string]string{
 		"a branch named like a secret":    `{"refs":{"session":{"snapshot-id":1}}}`,
 		"a number named like a setting":   `{"s3.session-count":1}`,
@@ -112,14 +112,14 @@ func TestUnknownRandomSettingIsNotStored(t *testing.T) {
 		`{"config":{"gcs.project-id":` + long + `,"workers":"4"}}`:                        false,
 		`{"metadata":{"properties":{"comment":` + long + `}}}`:                            false,
 	} {
-		if got := (&redact.Policy{IsIceberg: true, VendsConfig: true}).HasSecret([]byte(body)); got != want {
+		if got := (&redact.Policy{UsesIcebergNames: true, VendsConfig: true}).HasSecret([]byte(body)); got != want {
 			t.Errorf("HasSecret(%s) = %t, want %t", body, got, want)
 		}
 	}
 }
 
 func TestSecretsInFieldMatchesWholeBody(t *testing.T) {
-	policy := redact.Policy{IsIceberg: true}
+	policy := redact.Policy{UsesIcebergNames: true}
 	for value, want := range map[string][]redact.Secret{
 		`{"properties":{"owner":"a?b"}}`:             nil,
 		`{"properties":{"token":"x"}}`:               {{Pointer: "/metadata/properties/token"}},

@@ -17,7 +17,7 @@ import (
 // may send fields that are newer than the spec its code was generated from.
 
 // undeclaredSecrets returns the signed URLs in a body, and settings with names like
-// s3.secret-access-key. If p.IsIceberg is true, it also returns the secrets in the fields that
+// s3.secret-access-key. If p.UsesIcebergNames is true, it also returns the secrets in the fields that
 // Iceberg uses for settings and credentials, whose names mean other things in other APIs. If field
 // is not empty, body is the value of that field of a response.
 func (p *Policy) undeclaredSecrets(field string, body []byte, isError bool) []Secret {
@@ -38,7 +38,7 @@ func (p *Policy) undeclaredSecrets(field string, body []byte, isError bool) []Se
 	if secretname.HasSignedURL(body) {
 		return []Secret{{Pointer: ""}}
 	}
-	if !p.IsIceberg && formStart.Match(body) && s.hasSecretParameter("?"+string(body)) {
+	if !p.UsesIcebergNames && formStart.Match(body) && s.hasSecretParameter("?"+string(body)) {
 		return []Secret{{Pointer: ""}}
 	}
 	s.json = jsonread.NewLenient(body)
@@ -65,7 +65,7 @@ type secretScan struct {
 func (s *secretScan) value() {
 	switch s.json.Peek() {
 	case '{':
-		isSettings := s.policy.IsIceberg && len(s.path) > 0 && secretname.IsSettingsMap(string(s.path[len(s.path)-1]))
+		isSettings := s.policy.UsesIcebergNames && len(s.path) > 0 && secretname.IsSettingsMap(string(s.path[len(s.path)-1]))
 		for more := s.json.Open('}'); more; more = s.json.More('}') {
 			s.child(s.json.Name(), isSettings)
 		}
@@ -116,8 +116,8 @@ func (s *secretScan) isSecret(name []byte, isSetting bool) bool {
 	}
 
 	switch {
-	case !s.policy.IsIceberg:
-		return s.isSecretOfOtherAPI(name, s.json)
+	case !s.policy.UsesIcebergNames:
+		return s.isNonIcebergSecret(name, s.json)
 	case isText && len(s.path) == 1 && string(name) == "config": // can't be split into settings
 		return true
 	case secretname.IsCredentialsField(string(name)):
@@ -136,8 +136,8 @@ func (s *secretScan) mayBeVended(name []byte) bool {
 // minSecretLength is the length below which a value is rarely a secret.
 const minSecretLength = 8
 
-// isSecretOfOtherAPI reports whether a setting, a string or a list's string looks like a secret.
-func (s *secretScan) isSecretOfOtherAPI(name []byte, value jsonread.Reader) bool {
+// isNonIcebergSecret reports whether a setting, a string or a list's string looks like a secret.
+func (s *secretScan) isNonIcebergSecret(name []byte, value jsonread.Reader) bool {
 	if slices.ContainsFunc(s.path, secretname.IsOtherConfig) && isSecretInConfig(name, value) {
 		return true
 	}

@@ -16,8 +16,8 @@ import (
 
 // API lists the routes of one generated package. The zero value is empty.
 type API struct {
-	// IsIceberg is true if any route is for one of Iceberg's operations.
-	IsIceberg bool
+	// HasIcebergOperation is true if any route is for one of Iceberg's operations.
+	HasIcebergOperation bool
 	// hasNamespaces is also true for a vendor's additions in a package of their own.
 	hasNamespaces bool
 	routes        []route
@@ -31,7 +31,7 @@ type route struct {
 // Add adds op's route, whose path template has no base path.
 func (a *API) Add(op *runtime.Operation, path string) {
 	_, isIceberg := iceberg.ContractOf(op.Method, op.Path)
-	a.IsIceberg = a.IsIceberg || isIceberg
+	a.HasIcebergOperation = a.HasIcebergOperation || isIceberg
 	a.hasNamespaces = a.hasNamespaces || strings.Contains(op.Path, "/{prefix}/namespaces")
 	a.routes = append(a.routes, route{op.Method, strings.Split(path, "/")[1:]})
 }
@@ -39,7 +39,7 @@ func (a *API) Add(op *runtime.Operation, path string) {
 // Allows404 is false where a router's 404 would be mistaken for a missing object: by Iceberg's
 // clients, by the guard in a subrequest, and in a response that the guard may store.
 func (a *API) Allows404(r *http.Request) bool {
-	isCatalog := a.IsIceberg || a.hasNamespaces
+	isCatalog := a.HasIcebergOperation || a.hasNamespaces
 	return !isCatalog && !runtime.IsGuardRequest(r.Context()) && runtime.Key(r.Context()) == ""
 }
 
