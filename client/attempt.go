@@ -286,7 +286,7 @@ func (l *retryLoop) isMisleadingRedirect(status int) bool {
 		return false
 	}
 	// See Other points to the result of a request, except for Iceberg's operations, which never
-	// answer that way. Only other specs describe their keys.
+	// answer that way. Only the operations of a non-Iceberg API have a CheckKey.
 	isNonIceberg := slices.ContainsFunc(l.options.Operations, func(op *runtime.Operation) bool { return op.CheckKey != nil })
 	isIceberg := !isNonIceberg && l.standard.Effect != iceberg.Opaque
 	return isIceberg || status != http.StatusSeeOther

@@ -24,10 +24,11 @@ import (
 // your program imports echov4 or echov5, Protect adds e.Pre middleware that stops Echo from reusing a
 // running handler's context.
 //
-// operations defaults to IcebergOperations. For another API, or if your spec defines more, pass the
-// generated package's Operations variable. Other routes ignore keys, so their retries run again, and
-// the guard logs one warning if a mutation on such a route carries a key. Protect panics if
-// operations is invalid; see Guard.CheckOperations. With a nil guard, it returns server unchanged.
+// operations defaults to IcebergOperations. For a non-Iceberg API, or if your spec defines more,
+// pass the generated package's Operations variable. Other routes ignore keys, so their retries run
+// again, and the guard logs one warning if a mutation on such a route carries a key. Protect panics
+// if operations is invalid; see Guard.CheckOperations. With a nil guard, it returns server
+// unchanged.
 //
 // # Several APIs on one server
 //

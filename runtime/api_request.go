@@ -48,7 +48,7 @@ func (r *Request) Query(name string) string { return r.http.URL.Query().Get(name
 // extensions, handlers reject a body that has a name in two spellings. They don't reject
 //
 //   - a second spelling in a map, a raw JSON body, an object that declares additionalProperties, an
-//     object nested more than two levels deep, or an operation of another API,
+//     object nested more than two levels deep, or an operation of a non-Iceberg API,
 //   - two spellings if the object declares both,
 //   - an optional property that appears only in another spelling, which the function doesn't get, or
 //   - a property of your own operation that is repeated in the same spelling.

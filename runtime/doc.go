@@ -1,6 +1,7 @@
-// Package runtime applies each mutation to an Iceberg REST catalog, or another API, once, even when a
-// client loses the response and retries with the same Idempotency-Key. A [Guard] reserves the key,
-// runs your function, finalizes the record with the response, and replays that response on every retry.
+// Package runtime applies each mutation to an Iceberg REST catalog, or a non-Iceberg API, once, even
+// when a client loses the response and retries with the same Idempotency-Key. A [Guard] reserves the
+// key, runs your function, finalizes the record with the response, and replays that response on
+// every retry.
 //
 // Most servers need only these names:
 //
@@ -91,7 +92,7 @@
 //  2. If the key was used with a different operation, path, query, principal or body, it returns
 //     422.
 //  3. If a request with the same key is still running, it waits up to Config.WaitTimeout. After
-//     that it returns 503 for Iceberg's API and 409 for other APIs, both with Retry-After.
+//     that it returns 503 for Iceberg's API and 409 for non-Iceberg APIs, both with Retry-After.
 //  4. If the key has a stored response, it replays that response.
 //  5. Otherwise it reserves the key, runs the handler, stores the response, and then sends it.
 //

@@ -26,7 +26,8 @@ type endpoint struct {
 	route string
 	// responses is nil without a guard.
 	responses *redact.Policy
-	// isAlwaysReadable is true for Iceberg's own operations, as opposed to a team's additions and other APIs.
+	// isAlwaysReadable is true if no outcome is ever sealed. That holds for Iceberg's own
+	// operations, as opposed to a team's additions and non-Iceberg APIs; see keyed_outcome.go.
 	isAlwaysReadable bool
 }
 

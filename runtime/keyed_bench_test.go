@@ -48,7 +48,7 @@ func BenchmarkGuard(b *testing.B) {
 	}
 }
 
-// BenchmarkSecrets measures a new key on another API, without declared secrets, with one in the
+// BenchmarkSecrets measures a new key on a non-Iceberg API, without declared secrets, with one in the
 // response, and with a password in the request.
 func BenchmarkSecrets(b *testing.B) {
 	for _, kind := range []string{"plain", "sealed", "password"} {

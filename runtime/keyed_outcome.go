@@ -21,9 +21,9 @@ import (
 //	sealedOutcome     whole and encrypted
 //
 // The guard knows where Iceberg's operations have secrets, so their outcomes are readable. It can't
-// know that of another API, so those are sealed, and names decide only whether a retry must prove
-// that it comes from the first caller; see package proof. An addition to Iceberg's spec is sealed if
-// it declares a password, or returns a new cookie or a secret that a replay can't load.
+// know that of a non-Iceberg API, so those are sealed, and names decide only whether a retry must
+// prove that it comes from the first caller; see package proof. An addition to Iceberg's spec is
+// sealed if it declares a password, or returns a new cookie or a secret that a replay can't load.
 
 // isAlwaysSealed reports whether op's responses are sealed whatever they contain.
 func (op *Operation) isAlwaysSealed() bool { return op.isNonIceberg() || len(op.Passwords) > 0 }
@@ -233,8 +233,8 @@ func (k *keyedRequest) warnAboutLatePrincipal() {
 	}
 }
 
-// warnAboutSealKey logs once that an addition to Iceberg's spec uses the default key. Unlike another
-// API, it isn't refused at startup, because most additions never seal a response.
+// warnAboutSealKey logs once that an addition to Iceberg's spec uses the default key. Unlike a
+// non-Iceberg API, it isn't refused at startup, because most additions never seal a response.
 func (k *keyedRequest) warnAboutSealKey() {
 	if k.g.lacksSealKey && !k.g.hasSealedWithoutKey.Swap(true) {
 		k.log().Warn("a response was encrypted with a random key, so its retry gets 500 after a restart or on another node; " +

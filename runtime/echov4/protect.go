@@ -23,8 +23,8 @@ import (
 // subrequests bypass that middleware. Protect covers all routes, including those added later. If
 // you authenticate on a group, see Middleware.
 //
-// operations defaults to Iceberg's. For another API, pass its generated Operations, or its keys are
-// ignored and retries run again.
+// operations defaults to Iceberg's. For a non-Iceberg API, pass its generated Operations, or its
+// keys are ignored and retries run again.
 //
 // # Migrating to generated handlers
 //

@@ -337,7 +337,7 @@ func TestPublicRequestOnNonIcebergAPI(t *testing.T) {
 	}
 }
 
-// Another API on the same guard doesn't exempt the catalog's keyless operations from the check.
+// A non-Iceberg API on the same guard doesn't exempt the catalog's keyless operations from the check.
 func TestLargeAnonymousReportBesideNonIcebergAPI(t *testing.T) {
 	t.Parallel()
 	order := keyed("POST", "/orders", 201, nil)

@@ -81,7 +81,7 @@ func TestReplayIsAuthorizedByNearestRead(t *testing.T) {
 			request:    "PUT " + tableURL + "/tags", read: tableURL,
 		},
 		"code of earlier releases": {operations: withReads(keyed("PUT", table, 200, nil), list, table), request: "PUT " + tableURL, read: tableURL},
-		"another API":              {operations: withReads(nonIceberg, "/orders", "/orders/{id}"), request: "POST /orders/1/cancel", read: "/orders/1", notIn: "Protect"},
+		"non-Iceberg API":          {operations: withReads(nonIceberg, "/orders", "/orders/{id}"), request: "POST /orders/1/cancel", read: "/orders/1", notIn: "Protect"},
 	} {
 		for position, serve := range servers {
 			if strings.Contains(c.notIn, position) {

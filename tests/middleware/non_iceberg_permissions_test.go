@@ -39,7 +39,7 @@ func shopOnGroup(g *runtime.Guard, operations []*runtime.Operation, h http.Handl
 
 func shopPositions() map[string]func(*runtime.Guard, []*runtime.Operation, http.HandlerFunc) http.Handler {
 	servers := maps.Clone(guardPositions)
-	delete(servers, "Protect") // it rejects other APIs
+	delete(servers, "Protect") // it rejects non-Iceberg APIs
 	servers["a group"] = func(g *runtime.Guard, operations []*runtime.Operation, h http.HandlerFunc) http.Handler {
 		return shopOnGroup(g, operations, h)
 	}

@@ -33,7 +33,7 @@ func TestUncheckedPageInTransactionIsNotReportedAsApplied(t *testing.T) {
 	})
 }
 
-// For other APIs the guard must run after authentication, so the rejection is the handler's.
+// For non-Iceberg APIs the guard must run after authentication, so the rejection is the handler's.
 func TestNonIcebergAPIReplaysRejectionThatIgnoredBody(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -10,8 +10,8 @@ type Position struct {
 	Layer Layer
 	// Entry is where the guard sends subrequests to a catalog, or nil if it sends none.
 	Entry *Point
-	// StatusEntry replaces Entry for other APIs, whose only subrequest is the authorization check
-	// before a replay.
+	// StatusEntry replaces Entry for non-Iceberg APIs, whose only subrequest is the authorization
+	// check before a replay.
 	StatusEntry *Point
 	// CanSend is true if these subrequests reach the server's router.
 	CanSend bool
@@ -56,7 +56,8 @@ func HTTPServerOf(r *http.Request) *http.Server {
 }
 
 // Entered returns the request as it entered the server, or r itself if there is no entry point. For
-// other APIs, it returns r plus the headers that middleware removed, such as a token or a tenant.
+// non-Iceberg APIs, it returns r plus the headers that middleware removed, such as a token or a
+// tenant.
 func (p Position) Entered(r *http.Request) *http.Request {
 	if p.Entry != nil {
 		return p.Entry.Request

@@ -95,7 +95,7 @@ func IsSigned(r *http.Request) bool {
 	return strings.HasPrefix(scheme, "aws4-") || slices.Contains([]string{"dpop", "digest", "negotiate", "signature"}, scheme)
 }
 
-// MayBeSigned is like IsSigned, but also guesses at the signature schemes of other APIs.
+// MayBeSigned is like IsSigned, but also guesses at the signature schemes of non-Iceberg APIs.
 func MayBeSigned(r *http.Request) bool {
 	for name := range r.Header {
 		if strings.Contains(name, "Signature") || strings.Contains(name, "Hmac") {

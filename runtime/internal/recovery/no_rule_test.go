@@ -17,7 +17,7 @@ func (c *catalog) receiveWithoutRule() *recovery.Recovery {
 }
 
 func TestOldKeyWithoutRuleRunsOnlyOnce(t *testing.T) {
-	withCatalog(t, "another API", func(t *testing.T, c *catalog) {
+	withCatalog(t, "non-Iceberg API", func(t *testing.T, c *catalog) {
 		r := c.receiveWithoutRule()
 		r.Operation = recovery.Operation{IsNonIceberg: true}
 		r.Position.IsProtected = true

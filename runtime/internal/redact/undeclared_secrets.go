@@ -18,8 +18,8 @@ import (
 
 // undeclaredSecrets returns the signed URLs in a body, and settings with names like
 // s3.secret-access-key. If p.UsesIcebergNames is true, it also returns the secrets in the fields that
-// Iceberg uses for settings and credentials, whose names mean other things in other APIs. If field
-// is not empty, body is the value of that field of a response.
+// Iceberg uses for settings and credentials, whose names mean other things in non-Iceberg APIs. If
+// field is not empty, body is the value of that field of a response.
 func (p *Policy) undeclaredSecrets(field string, body []byte, isError bool) []Secret {
 	s := secretScan{policy: p, json: jsonread.NewStandard(body), isError: isError, path: make([][]byte, 0, 8)}
 	if field == "" {
@@ -190,8 +190,8 @@ func (s *secretScan) isSecretValue(name, text []byte) bool {
 
 func isProse(r rune) bool { return r == ' ' || r > unicode.MaxASCII }
 
-// isSecretInConfig reports whether a value within another API's config looks like a secret. Settings
-// have many more names for one than other properties do.
+// isSecretInConfig reports whether a value within a non-Iceberg API's config looks like a secret.
+// Settings have many more names for one than other properties do.
 func isSecretInConfig(name []byte, value jsonread.Reader) bool {
 	kind := value.Peek()
 	if kind != '"' && kind != '{' && kind != '[' {

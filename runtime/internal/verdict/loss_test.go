@@ -144,7 +144,7 @@ func TestAfterRerun(t *testing.T) {
 	statuses := slices.Concat([]int{200}, rejections, serverFails)
 	build := func(c *chooser) (f RerunFacts) {
 		f.Status = pick(c, statuses...)
-		f.Succeeded = f.Status == 200 || f.Status == 307 && c.either() // a redirect can be the success of another API
+		f.Succeeded = f.Status == 200 || f.Status == 307 && c.either() // a redirect can be the success of a non-Iceberg API
 		f.Evidence = anyEvidence(c, pick(c, opaque, creation, commitWithFiles, otherCommit, change, scanPlan))
 		return f
 	}
