@@ -88,10 +88,10 @@ func Protect(server http.Handler, g *Guard, operations ...*Operation) http.Handl
 	g.echoContexts.protect(server)
 	p := &protection{g: g, server: server}
 	served := g.served.list() // before newMiddleware adds the operations
-	if pass, ok := server.(*entry.SecondPass); ok {
+	if reentry, ok := server.(*entry.Reentry); ok {
 		p.hasRouterLayer = true
-		pass.Inner = g.newMiddleware(operations, entry.InRouter).wrap
-		pass.Log = g.cfg.Logger
+		reentry.Inner = g.newMiddleware(operations, entry.InRouter).wrap
+		reentry.Log = g.cfg.Logger
 	} else {
 		g.checkOutermost(operations, served)
 	}

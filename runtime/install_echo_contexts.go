@@ -23,8 +23,8 @@ type echoContexts struct {
 // middleware on every request.
 func (c *echoContexts) stopReuse(server http.Handler) bool {
 	router := server
-	if pass, ok := server.(*entry.SecondPass); ok {
-		router = pass.Router
+	if reentry, ok := server.(*entry.Reentry); ok {
+		router = reentry.Router
 	}
 	if !routers.IsRouter(router) {
 		return false

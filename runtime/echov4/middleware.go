@@ -28,8 +28,8 @@ func Middleware(guard *runtime.Guard, operations []*runtime.Operation) echo.Midd
 
 // serve passes a request through the guard to next. subrequests is optional; see entry.Chain.
 func serve(c echo.Context, wrap func(http.Handler) http.Handler, next echo.HandlerFunc, subrequests http.Handler) error {
-	if passed, ok := c.Get(entry.ContextName).(context.Context); ok {
-		c.SetRequest(entry.Restore(passed, c.Request()))
+	if reentered, ok := c.Get(entry.ContextName).(context.Context); ok {
+		c.SetRequest(entry.Restore(reentered, c.Request()))
 	}
 	p := &middlewareCall{c: c, next: next, request: entry.Mark(c.Request(), c.Echo()), response: c.Response()}
 	p.chain = entry.Chain{Handler: p, Subrequests: subrequests, Router: c.Echo(), IsMounted: c.Get(entry.ErrorWriterName) != nil}

@@ -115,8 +115,8 @@ func mountOn(e *echo.Echo, group routeAdder, routes []codec.Route, middlewares [
 	}
 	if m.Guarded != nil {
 		prepend(e, m.layer) // to cover rejections by earlier e.Pre middleware
-		pass := &entry.SecondPass{Router: e}
-		wrapEcho(e, pass, m.Guarded.WrapServer(pass, m.IsShadowed))
+		reentry := &entry.Reentry{Router: e}
+		wrapEcho(e, reentry, m.Guarded.WrapServer(reentry, m.IsShadowed))
 	}
 	applicationHook := e.OnAddRouteHandler
 	e.OnAddRouteHandler = func(host string, route echo.Route, handler echo.HandlerFunc, middleware []echo.MiddlewareFunc) {

@@ -40,15 +40,15 @@ func Protect(e *echo.Echo, guard *runtime.Guard, operations ...*runtime.Operatio
 	if guard == nil {
 		return
 	}
-	pass := &entry.SecondPass{Router: e}
-	outer := runtime.Protect(pass, guard, operations...)
+	reentry := &entry.Reentry{Router: e}
+	outer := runtime.Protect(reentry, guard, operations...)
 	e.Use(func(next echo.HandlerFunc) echo.HandlerFunc {
-		return func(c echo.Context) error { return serve(c, pass.Inner, next, subrequestRouter(c, pass, next)) }
+		return func(c echo.Context) error { return serve(c, reentry.Inner, next, subrequestRouter(c, reentry, next)) }
 	})
 	// Every request passes the outer layer before Echo reads its middleware list, so the first
 	// request can still append to it.
 	addDispatch := sync.OnceFunc(func() { e.Use(dispatchSubrequests) })
-	wrapEcho(e, pass, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	wrapEcho(e, reentry, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		addDispatch()
 		outer.ServeHTTP(w, r)
 	}))
@@ -64,7 +64,7 @@ type subrequestHandlerKey struct{}
 // subrequestRouter returns a handler that sends a subrequest through the middleware behind the
 // guard, with the values that earlier middleware set in c. It returns nil if c has an
 // application-defined type, which only that earlier middleware can construct.
-func subrequestRouter(c echo.Context, pass *entry.SecondPass, next echo.HandlerFunc) http.Handler {
+func subrequestRouter(c echo.Context, reentry *entry.Reentry, next echo.HandlerFunc) http.Handler {
 	if method := c.Request().Method; method == http.MethodGet || method == http.MethodHead {
 		return nil
 	}
@@ -86,7 +86,7 @@ func subrequestRouter(c echo.Context, pass *entry.SecondPass, next echo.HandlerF
 		sub.Set(subrequestHandlerName, sub.Handler())
 		sub.SetRequest(r.WithContext(context.WithValue(r.Context(), subrequestHandlerKey{}, sub.Handler())))
 		sub.Set(entry.ContextName, sub.Request().Context())
-		if err := serve(sub, pass.Inner, next, nil); err != nil {
+		if err := serve(sub, reentry.Inner, next, nil); err != nil {
 			entry.SubrequestOf(r.Context()).HasError.Store(true)
 			e.HTTPErrorHandler(err, sub)
 		}
@@ -108,11 +108,11 @@ func dispatchSubrequests(next echo.HandlerFunc) echo.HandlerFunc {
 }
 
 // wrapEcho sends all of e's requests through the outer layer before they reach any middleware.
-// outer must end in pass.
-func wrapEcho(e *echo.Echo, pass *entry.SecondPass, outer http.Handler) {
+// outer must end in reentry.
+func wrapEcho(e *echo.Echo, reentry *entry.Reentry, outer http.Handler) {
 	isFirst := prepend(e, func(next echo.HandlerFunc) echo.HandlerFunc {
 		return func(c echo.Context) error {
-			if pass.IsNeeded(c.Request()) {
+			if reentry.IsNeeded(c.Request()) {
 				outer.ServeHTTP(c.Response().Writer, c.Request())
 				return nil
 			}
@@ -127,7 +127,7 @@ func wrapEcho(e *echo.Echo, pass *entry.SecondPass, outer http.Handler) {
 		}
 	})
 	if !isFirst {
-		pass.Log.Warn("echov4: in this version of Echo, the guard cannot see rejections by middleware already added with e.Pre, " +
+		reentry.Log.Warn("echov4: in this version of Echo, the guard cannot see rejections by middleware already added with e.Pre, " +
 			"and that middleware runs twice; if you have any, call e.Pre after Protect or Register")
 	}
 }

@@ -39,8 +39,8 @@ func Protect(e *echo.Echo, guard *runtime.Guard, operations ...*runtime.Operatio
 	if guard == nil {
 		return
 	}
-	pass := &entry.SecondPass{Router: e}
-	outer := runtime.Protect(pass, guard, operations...)
+	reentry := &entry.Reentry{Router: e}
+	outer := runtime.Protect(reentry, guard, operations...)
 	position := len(e.Middlewares())
 	// later is a subrequest's chain: the middleware behind the guard, followed by the handler for
 	// the subrequest's route.
@@ -57,9 +57,9 @@ func Protect(e *echo.Echo, guard *runtime.Guard, operations ...*runtime.Operatio
 		return h
 	})
 	e.Use(func(next echo.HandlerFunc) echo.HandlerFunc {
-		return func(c *echo.Context) error { return serve(c, pass.Inner, next, subrequestRouter(c, pass, later)) }
+		return func(c *echo.Context) error { return serve(c, reentry.Inner, next, subrequestRouter(c, reentry, later)) }
 	})
-	wrapEcho(e, pass, outer)
+	wrapEcho(e, reentry, outer)
 }
 
 // subrequestHandlerName is the name under which a subrequest's echo.Context stores its route's
@@ -69,7 +69,7 @@ const subrequestHandlerName = "onceberg.read"
 // subrequestRouter returns a handler that sends a subrequest through the middleware behind the
 // guard, with the values that earlier middleware set in c. It returns nil if those values can't be
 // read.
-func subrequestRouter(c *echo.Context, pass *entry.SecondPass, later func() echo.HandlerFunc) http.Handler {
+func subrequestRouter(c *echo.Context, reentry *entry.Reentry, later func() echo.HandlerFunc) http.Handler {
 	if method := c.Request().Method; method == http.MethodGet || method == http.MethodHead {
 		return nil
 	}
@@ -85,7 +85,7 @@ func subrequestRouter(c *echo.Context, pass *entry.SecondPass, later func() echo
 		}
 		sub.Set(subrequestHandlerName, e.Router().Route(sub))
 		sub.Set(entry.ContextName, r.Context())
-		if err := serve(sub, pass.Inner, later(), nil); err != nil {
+		if err := serve(sub, reentry.Inner, later(), nil); err != nil {
 			entry.SubrequestOf(r.Context()).HasError.Store(true)
 			e.HTTPErrorHandler(sub, err)
 		}
@@ -93,8 +93,8 @@ func subrequestRouter(c *echo.Context, pass *entry.SecondPass, later func() echo
 }
 
 // wrapEcho sends all of e's requests through the outer layer before they reach any middleware.
-// outer must end in pass.
-func wrapEcho(e *echo.Echo, pass *entry.SecondPass, outer http.Handler) {
+// outer must end in reentry.
+func wrapEcho(e *echo.Echo, reentry *entry.Reentry, outer http.Handler) {
 	prepend(e, func(next echo.HandlerFunc) echo.HandlerFunc {
 		inner := withOwnContext(func(c *echo.Context) error {
 			ctx := c.Request().Context()
@@ -106,7 +106,7 @@ func wrapEcho(e *echo.Echo, pass *entry.SecondPass, outer http.Handler) {
 			return err
 		})
 		return func(c *echo.Context) error {
-			if !pass.IsNeeded(c.Request()) {
+			if !reentry.IsNeeded(c.Request()) {
 				return inner(c)
 			}
 			outer.ServeHTTP(plainWriter(c), c.Request())

@@ -103,7 +103,8 @@ func TestRequestYieldsConnectionToSubrequest(t *testing.T) {
 	}
 }
 
-// A very slow authentication looks like a full pool. Its token is valid once, so a second pass of the request would fail.
+// A very slow authentication looks like a full pool. Its token is valid once, so the request's next
+// pass would fail.
 func TestSingleUseTokenIsNotResent(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

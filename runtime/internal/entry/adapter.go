@@ -22,6 +22,6 @@ func AddAdapter(a Adapter) { adapters = append(adapters, a) }
 // server now does. Echo otherwise reuses a context as soon as timeout middleware returns, which it
 // also does on a disconnect, and a handler that is still running would write to another client.
 func StopContextReuse(server http.Handler) bool {
-	_, isPass := server.(*SecondPass) // its adapter has already done so
-	return isPass || slices.ContainsFunc(adapters, func(a Adapter) bool { return a.StopContextReuse(server) })
+	_, isReentry := server.(*Reentry) // its adapter has already done so
+	return isReentry || slices.ContainsFunc(adapters, func(a Adapter) bool { return a.StopContextReuse(server) })
 }

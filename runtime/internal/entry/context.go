@@ -5,20 +5,20 @@ import (
 	"net/http"
 )
 
-// ContextName is the key under which a router's own context stores the context of a second pass,
+// ContextName is the key under which a router's own context stores the context of a Reentry,
 // or true if there is none. It is set only in contexts that the router won't reuse.
 const ContextName = "onceberg.context"
 
-type passedKey struct{}
+type reenteredKey struct{}
 
-// Restore returns r with the context values of its second pass. Middleware may have replaced the
+// Restore returns r with the context values of its reentry. Middleware may have replaced the
 // context with a fresh one, in which case the guard would serve the request again and wait on its
 // own key.
-func Restore(passed context.Context, r *http.Request) *http.Request {
-	if r.Context().Value(passedKey{}) != nil {
+func Restore(reentered context.Context, r *http.Request) *http.Request {
+	if r.Context().Value(reenteredKey{}) != nil {
 		return r
 	}
-	return r.WithContext(restoredContext{r.Context(), context.WithoutCancel(passed)})
+	return r.WithContext(restoredContext{r.Context(), context.WithoutCancel(reentered)})
 }
 
 type restoredContext struct {

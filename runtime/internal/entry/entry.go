@@ -108,10 +108,10 @@ type Guarded interface {
 	LacksFunction() bool
 }
 
-// SecondPass sends requests through a router again, which lets the router's first middleware wrap
+// Reentry sends requests through a router again, which lets the router's first middleware wrap
 // the whole router. Calling that middleware's next would not do: Echo v4 routes the request that it
 // first received, and so would miss a method or path that e.Pre middleware sets on the guard's copy.
-type SecondPass struct {
+type Reentry struct {
 	Router http.Handler
 	// Inner is the middleware that does the work inside the router, and Log is the guard's logger.
 	// Package runtime sets both.
@@ -120,8 +120,8 @@ type SecondPass struct {
 }
 
 // ServeHTTP implements http.Handler.
-func (s *SecondPass) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	ServeWith(r.Context(), s, w, r)
+func (e *Reentry) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	ServeWith(r.Context(), e, w, r)
 }
 
 // ServeWith serves a copy of r with a different context and copies the server's changes back; see
@@ -133,30 +133,30 @@ func ServeWith(ctx context.Context, server http.Handler, w http.ResponseWriter, 
 }
 
 // CopyFor returns a copy of r with a different context, and the handler to pass it to. If server is
-// a SecondPass, that is its router, which saves another copy.
+// a Reentry, that is its router, which saves another copy.
 func CopyFor(ctx context.Context, server http.Handler, r *http.Request) (http.Handler, *http.Request) {
-	pass, ok := server.(*SecondPass)
+	reentry, ok := server.(*Reentry)
 	if !ok {
 		return server, r.WithContext(ctx)
 	}
-	p := &passed{Context: ctx, pass: pass}
-	p.request = *r.WithContext(p)
-	return pass.Router, &p.request
+	c := &reentered{Context: ctx, reentry: reentry}
+	c.request = *r.WithContext(c)
+	return reentry.Router, &c.request
 }
 
-// passed combines the request and context of a second pass in one allocation.
-type passed struct {
+// reentered combines the request and context of a reentry in one allocation.
+type reentered struct {
 	context.Context
-	pass    *SecondPass
+	reentry *Reentry
 	request http.Request
 }
 
-func (p *passed) Value(key any) any {
-	if key == (passedKey{}) || key == p.pass {
+func (c *reentered) Value(key any) any {
+	if key == (reenteredKey{}) || key == c.reentry {
 		return true
 	}
-	return p.Context.Value(key)
+	return c.Context.Value(key)
 }
 
-// IsNeeded reports whether r has yet to pass through the outer layer and s.ServeHTTP.
-func (s *SecondPass) IsNeeded(r *http.Request) bool { return r.Context().Value(s) == nil }
+// IsNeeded reports whether r has yet to pass through the outer layer and e.ServeHTTP.
+func (e *Reentry) IsNeeded(r *http.Request) bool { return r.Context().Value(e) == nil }

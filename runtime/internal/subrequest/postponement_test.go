@@ -45,7 +45,7 @@ func TestRejectedPostponementIsRemembered(t *testing.T) {
 	}
 }
 
-func TestNoPostponementWithoutSecondPass(t *testing.T) {
+func TestNoPostponementWithoutNextPass(t *testing.T) {
 	for name, change := range map[string]func(*subrequest.Sender){
 		"after the handler's start":  (*subrequest.Sender).NoteHandlerStart,
 		"without an outer layer":     func(s *subrequest.Sender) { s.Stage = subrequest.NoOuterLayer },

@@ -18,8 +18,8 @@ func (w stalledWriter) WriteHeader(status int) {
 	w.ResponseWriter.WriteHeader(status)
 }
 
-// Authentication is so slow that the commit keeps its key for a second pass, which never starts.
-func TestKeyIsReleasedWithoutSecondPass(t *testing.T) {
+// Authentication is so slow that the commit keeps its key for its next pass, which never starts.
+func TestKeyIsReleasedWithoutNextPass(t *testing.T) {
 	t.Parallel()
 	for name, interrupt := range map[string]interceptor{
 		"middleware panics": func(w http.ResponseWriter, r *http.Request, next http.Handler) {
@@ -53,8 +53,8 @@ func TestKeyIsReleasedWithoutSecondPass(t *testing.T) {
 	}
 }
 
-// The rate limiter exempts subrequests, but the caller's quota never covers a second pass.
-func TestRetrySucceedsAfterThrottledSecondPass(t *testing.T) {
+// The rate limiter exempts subrequests, but the caller's quota never covers the next pass.
+func TestRetrySucceedsAfterThrottledNextPass(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var isQuotaUsed atomic.Bool
