@@ -46,8 +46,8 @@ func TestParseKey(t *testing.T) {
 	for name, values := range invalidKeys {
 		for _, anyVersion := range []bool{false, true} {
 			key, err := parseKey("Idempotency-Key", values, anyVersion)
-			var e *Error
-			if key != "" || !errors.As(err, &e) || e.Status != http.StatusBadRequest || !strings.HasPrefix(e.Message, "Idempotency-Key ") {
+			e, ok := errors.AsType[*Error](err)
+			if key != "" || !ok || e.Status != http.StatusBadRequest || !strings.HasPrefix(e.Message, "Idempotency-Key ") {
 				t.Errorf("%s, anyVersion %t: parseKey = %q, %v, want a 400 that names the header", name, anyVersion, key, err)
 			}
 		}

@@ -143,8 +143,8 @@ func (p *panicError) Error() string { return fmt.Sprintf("panic: %v", p.value) }
 
 // isAbort reports whether err is a panic with http.ErrAbortHandler, which closes the connection.
 func isAbort(err error) bool {
-	var p *panicError
-	return errors.As(err, &p) && p.value == http.ErrAbortHandler //nolint:errorlint // as net/http does
+	p, ok := errors.AsType[*panicError](err)
+	return ok && p.value == http.ErrAbortHandler //nolint:errorlint // as net/http does
 }
 
 // errorFormat is stored in the context of a request whose errors don't use Iceberg's format.

@@ -218,8 +218,7 @@ func logError(r *http.Request, log *slog.Logger, level slog.Level, state *reques
 	if e.Cause != nil {
 		attrs = append(attrs, slog.Any("cause", e.Cause))
 	}
-	var p *panicError
-	if errors.As(e.Cause, &p) {
+	if p, ok := errors.AsType[*panicError](e.Cause); ok {
 		attrs = append(attrs, slog.String("stack", string(p.stack)))
 	}
 	log.LogAttrs(r.Context(), level, "request failed", attrs...)

@@ -125,7 +125,7 @@ func (n *node) transaction5(at place, s side) []echo5.MiddlewareFunc {
 func (n *node) handleReplyErrors4(e *echo4.Echo) {
 	if usual := e.HTTPErrorHandler; n.backend.tx.usesErrors {
 		e.HTTPErrorHandler = func(err error, c echo4.Context) {
-			if rejection := (replyError{}); errors.As(err, &rejection) && !c.Response().Committed {
+			if rejection, ok := errors.AsType[replyError](err); ok && !c.Response().Committed {
 				rejection.write(c.Response())
 			} else {
 				usual(err, c)
@@ -139,7 +139,7 @@ func (n *node) handleReplyErrors5(e *echo5.Echo) {
 	if usual := e.HTTPErrorHandler; n.backend.tx.usesErrors {
 		e.HTTPErrorHandler = func(c *echo5.Context, err error) {
 			response, _ := echo5.UnwrapResponse(c.Response())
-			if rejection := (replyError{}); errors.As(err, &rejection) && (response == nil || !response.Committed) {
+			if rejection, ok := errors.AsType[replyError](err); ok && (response == nil || !response.Committed) {
 				rejection.write(c.Response())
 			} else {
 				usual(c, err)
