@@ -109,7 +109,7 @@ func TestRedirectOutsideIceberg(t *testing.T) {
 		path     string
 		followed []int
 	}{
-		"other API":                {keyed("order", 0, anyKey), "/keyed", []int{303}},
+		"non-Iceberg API":          {keyed("order", 0, anyKey), "/keyed", []int{303}},
 		"declared 302":             {keyed("order", 302, anyKey), "/keyed", []int{302, 303}},
 		"Iceberg's ID":             {keyed("createTable", 0, anyKey), "/keyed", []int{303}},
 		"Iceberg's ID and no key":  {keyed("order", 0, anyKey), "/keyless", []int{303}},

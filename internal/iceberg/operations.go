@@ -98,7 +98,7 @@ func Recognize(method, template string) (op Operation, base string, ok bool) {
 // Identify returns the keyed Iceberg operation that an application's operation corresponds to. It
 // serves operations that declare no rule, such as those with extra path segments. The method
 // and the end of the path template must match Iceberg's. The application may have changed the ID or
-// the base path, but not both, since the operation might then belong to another API.
+// the base path, but not both, since the operation might then belong to a non-Iceberg API.
 //
 // For any other operation, the result has no ID and the zero Rule. That includes NoChange
 // operations: if an application gives them a key, their handlers must have some effect that is

@@ -50,8 +50,8 @@ func newGin(b *backend, middlewares ...gin.HandlerFunc) *gin.Engine {
 	return engine
 }
 
-// On Gin, another API needs the snippet for net/http, with authentication outside the engine.
-func TestGinWithOtherAPI(t *testing.T) {
+// On Gin, a non-Iceberg API needs the snippet for net/http, with authentication outside the engine.
+func TestGinWithNonIcebergAPI(t *testing.T) {
 	t.Parallel()
 	operations := []*runtime.Operation{{
 		ID: "createOrder", Method: "POST", Path: "/orders", Status: 201, Idempotent: true, KeyHeader: "Idempotency-Key",

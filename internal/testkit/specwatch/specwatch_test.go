@@ -120,7 +120,7 @@ func TestViolations(t *testing.T) {
 		"secret":                {"GET /v1/config?warehouse=a", "", 200, `{"defaults":{"token":["secret"]},"overrides":{}}`, "/defaults/token: got array, want string"},
 		"token":                 {"POST /v1/oauth/tokens", "grant_type=client_credentials&client_id=a&client_secret=b", 200, token, ""},
 		"token, wrong grant":    {"POST /v1/oauth/tokens", "grant_type=password&client_secret=secret", 200, token, "getToken, request (status 200), /"},
-		"other API":             {"GET /metrics", "", 200, "x 1", ""},
+		"non-Iceberg API":       {"GET /metrics", "", 200, "x 1", ""},
 		"unknown path":          {"GET /v1/unknown", "", 200, "{}", "no operation, response (status 200), status: "},
 		"refused path":          {"PUT /v1/namespaces", "", 405, exampleError(405), ""},
 		"refused without error": {"GET /v1/unknown", "", 404, `{"message":"m"}`, "no operation, response (status 404), /error"},

@@ -105,8 +105,8 @@ func looksRandom(text []byte) bool {
 	return hexText.Match(text)
 }
 
-// IsOtherConfig reports whether a field of another API is likely to hold settings that its spec
-// doesn't list.
+// IsOtherConfig reports whether a field of a non-Iceberg API is likely to hold settings that its
+// spec doesn't list.
 func IsOtherConfig(name []byte) bool {
 	return bytes.EqualFold(name, []byte("config")) || bytes.EqualFold(name, []byte("configs"))
 }

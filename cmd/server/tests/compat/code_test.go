@@ -43,8 +43,8 @@ func newStarterModule(t *testing.T, baseline release) string {
 	return dir
 }
 
-// TestRecordsWithSecrets runs another API's nodes of both releases on one database. Neither may run
-// a request that the other has recorded.
+// TestRecordsWithSecrets runs a non-Iceberg API's nodes of both releases on one database. Neither
+// may run a request that the other has recorded.
 func TestRecordsWithSecrets(t *testing.T) {
 	t.Parallel()
 	var nodes []string
