@@ -233,8 +233,7 @@ func TestInvalidLifetime(t *testing.T) {
 		transport.network.configs = []reply{{status: 200, body: `{"idempotency-key-lifetime":` + value + `}`}}
 		for range 2 {
 			_, _, err := transport.createNamespace(t)
-			var e *client.Error
-			if !errors.As(err, &e) || e.Attempts != 0 || !strings.Contains(err.Error(), want) {
+			if e, ok := errors.AsType[*client.Error](err); !ok || e.Attempts != 0 || !strings.Contains(err.Error(), want) {
 				t.Errorf("createNamespace with lifetime %s: got error %v, want a client.Error with no attempts that contains %q",
 					value, err, want)
 			}

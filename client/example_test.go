@@ -59,8 +59,7 @@ func ExampleError() {
 	}
 	catalog := http.Client{Transport: transport}
 	_, err = catalog.Post(url+"/v1/namespaces", "application/json", strings.NewReader(`{"namespace":["db"]}`))
-	var failure *client.Error
-	if errors.As(err, &failure) {
+	if failure, ok := errors.AsType[*client.Error](err); ok {
 		fmt.Println(failure.Operation, failure.Attempts, errors.Is(err, client.ErrAttempts))
 		fmt.Println("may have been applied:", failure.StateUnknown)
 	}

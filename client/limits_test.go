@@ -22,8 +22,7 @@ func TestLifetime(t *testing.T) {
 	transport := newTransportWith(t, func(o *client.Options) { o.MaxAttempts = 1000 }, icebergError(503, "", "Retry-After", "60"))
 	start := transport.clock.Now()
 	_, _, err := transport.createNamespace(t)
-	var e *client.Error
-	if !errors.As(err, &e) || !errors.Is(err, client.ErrLifetime) || e.Attempts < 27 || e.Attempts > 30 {
+	if e, ok := errors.AsType[*client.Error](err); !ok || !errors.Is(err, client.ErrLifetime) || e.Attempts < 27 || e.Attempts > 30 {
 		t.Errorf("createNamespace() error = %v, want ErrLifetime after 27 to 30 attempts", err)
 	}
 	if took := transport.clock.Now().Sub(start); took >= 30*time.Minute || took < 28*time.Minute {

@@ -65,8 +65,7 @@ func TestResentByNetHTTP(t *testing.T) {
 			}()
 			transport := newNetworkTransport(t, &http.Transport{DialContext: network.Dial}, func(o *client.Options) { o.MaxAttempts = 1 })
 			_, err := transport.RoundTrip(newPost(t, namespaces))
-			var e *client.Error
-			if !errors.As(err, &e) || !e.StateUnknown || e.Attempts != 1 {
+			if e, ok := errors.AsType[*client.Error](err); !ok || !e.StateUnknown || e.Attempts != 1 {
 				t.Errorf("second response %q: RoundTrip() error = %v, want state unknown after 1 attempt", second, err)
 			}
 			var s *client.StatusError
@@ -224,8 +223,7 @@ func TestConnectionRefused(t *testing.T) {
 	_ = listener.Close()
 
 	_, err = transport.RoundTrip(newPost(t, url+"/v1/namespaces"))
-	var e *client.Error
-	if !errors.As(err, &e) || e.Attempts != 3 || e.StateUnknown || !errors.Is(err, client.ErrAttempts) {
+	if e, ok := errors.AsType[*client.Error](err); !ok || e.Attempts != 3 || e.StateUnknown || !errors.Is(err, client.ErrAttempts) {
 		t.Errorf("RoundTrip() error = %v, want ErrAttempts after 3 attempts, with a known state", err)
 	}
 }

@@ -274,11 +274,11 @@ func newStatusError(response *http.Response, text []byte) *StatusError {
 // networkFailure classifies an attempt that got no response. connected reports whether the request
 // obtained a connection to the server.
 func networkFailure(err error, connected bool) attempt {
-	var certificate *tls.CertificateVerificationError
-	var record tls.RecordHeaderError
-	isTLSError := errors.As(err, &certificate) || errors.As(err, &record) || errors.Is(err, http.ErrSchemeMismatch)
-	var op *net.OpError
-	isDialError := errors.As(err, &op) && op.Op == "dial"
+	_, isCertificateError := errors.AsType[*tls.CertificateVerificationError](err)
+	_, isRecordError := errors.AsType[tls.RecordHeaderError](err)
+	isTLSError := isCertificateError || isRecordError || errors.Is(err, http.ErrSchemeMismatch)
+	op, ok := errors.AsType[*net.OpError](err)
+	isDialError := ok && op.Op == "dial"
 	failedToConnect := isDialError || isTLSError
 	return attempt{err: err, retry: !isTLSError, mayHaveApplied: connected || !failedToConnect}
 }

@@ -108,8 +108,7 @@ func TestStateUnknownAfterEarlierAttempt(t *testing.T) {
 	t.Parallel()
 	transport := newTransport(t, icebergError(429, ""), icebergError(502, ""), icebergError(429, ""))
 	_, _, err := transport.createNamespace(t)
-	var e *client.Error
-	if !errors.As(err, &e) || !e.StateUnknown {
+	if e, ok := errors.AsType[*client.Error](err); !ok || !e.StateUnknown {
 		t.Errorf("createNamespace() error = %v, want state unknown", err)
 	}
 }

@@ -54,8 +54,8 @@ func Connect(ctx context.Context, target Target, o Limits) (*Client, error) {
 	s.Transport.DialContext, _ = ctx.Value(dialerKey{}).(dialer)
 	for deadline := time.Now().Add(o.WaitReady); ; {
 		err := s.connectOnce(ctx)
-		var unavailable unavailableError
-		if !errors.As(err, &unavailable) || time.Now().After(deadline) || wait.For(ctx, pingPause) != nil {
+		_, isUnavailable := errors.AsType[unavailableError](err)
+		if !isUnavailable || time.Now().After(deadline) || wait.For(ctx, pingPause) != nil {
 			return s, err
 		}
 	}

@@ -94,6 +94,6 @@ func Wrap(cause error, kind Kind, format string, args ...any) error {
 
 // Is reports whether err is or wraps an error of the given kind.
 func Is(err error, kind Kind) bool {
-	var e *Error
-	return errors.As(err, &e) && e.Kind == kind
+	e, ok := errors.AsType[*Error](err)
+	return ok && e.Kind == kind
 }

@@ -58,8 +58,7 @@ func Check(text Value) error {
 		return errors.New("the JSON is not valid UTF-8")
 	}
 	err := json.Unmarshal(text, new(Value))
-	var syntax *json.SyntaxError
-	if errors.As(err, &syntax) {
+	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
 		return fmt.Errorf("invalid JSON at byte %d: %w", syntax.Offset, syntax)
 	}
 	if err != nil {

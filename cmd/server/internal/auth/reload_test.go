@@ -52,8 +52,7 @@ func whileWatching(t *testing.T, test func(t *testing.T, sv testServer, dir stri
 // expectSoon waits as long as a change may take to be applied, then checks a permission.
 func (sv testServer) expectSoon(after, token, table string, want bool) {
 	sv.t.Helper()
-	time.Sleep(2 * time.Second) //nolint:forbidigo // the clock is fake
-	synctest.Wait()
+	synctest.Sleep(2 * time.Second)
 	if sv.allows(token, table) != want {
 		sv.t.Fatalf("after %s: access of %s to %s did not become %v", after, token, table, want)
 	}
