@@ -12,7 +12,6 @@ import (
 
 	"github.com/onceberg/onceberg/client"
 	"github.com/onceberg/onceberg/internal/testkit"
-	"github.com/onceberg/onceberg/internal/testkit/pipenet"
 )
 
 // A mutation succeeds, and arrives once, although the server closes the idle connection at that moment.
@@ -24,13 +23,13 @@ func TestIdleClose(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var mutations atomic.Int32
-			url := pipenet.Serve(t, testkit.NewIdleClosingServer(time.Second, func(w http.ResponseWriter, r *http.Request) {
+			url, dial := testkit.ServeInMemory(t, testkit.NewIdleClosingServer(time.Second, func(w http.ResponseWriter, r *http.Request) {
 				if r.Method != http.MethodGet {
 					mutations.Add(1)
 				}
 				io.WriteString(w, configWithKeys)
 			}))
-			transport := newNetworkTransport(t, &http.Transport{DialContext: pipenet.Dial}, change)
+			transport := newNetworkTransport(t, &http.Transport{DialContext: dial}, change)
 			url += "/v1/namespaces"
 			streamed := newPost(t, url)
 			streamed.GetBody = nil
@@ -51,8 +50,8 @@ func TestUnknownOperationWithKeyIsResent(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const idleTime = time.Millisecond
-		url := pipenet.Serve(t, testkit.NewIdleClosingServer(idleTime, func(http.ResponseWriter, *http.Request) {}))
-		transport := newNetworkTransport(t, &http.Transport{DialContext: pipenet.Dial}, func(o *client.Options) { o.ResolveCommits = true })
+		url, dial := testkit.ServeInMemory(t, testkit.NewIdleClosingServer(idleTime, func(http.ResponseWriter, *http.Request) {}))
+		transport := newNetworkTransport(t, &http.Transport{DialContext: dial}, func(o *client.Options) { o.ResolveCommits = true })
 		for range 2 {
 			r := newRequest(t, http.MethodPut, url+"/v1/extension", "{}")
 			r.Header.Set("Idempotency-Key", "mine")
@@ -88,7 +87,7 @@ func TestIdleConnectionsByBaseTransport(t *testing.T) {
 				protocols.SetHTTP1(!test.isHTTP2)
 				protocols.SetUnencryptedHTTP2(test.isHTTP2)
 				var connections atomic.Int32
-				url := pipenet.Serve(t, &http.Server{
+				url, dial := testkit.ServeInMemory(t, &http.Server{
 					Protocols: &protocols,
 					ConnState: func(_ net.Conn, state http.ConnState) {
 						if state == http.StateNew {
@@ -102,7 +101,7 @@ func TestIdleConnectionsByBaseTransport(t *testing.T) {
 						io.WriteString(w, configWithKeys)
 					}),
 				})
-				base := &http.Transport{DialContext: pipenet.Dial, Protocols: &protocols}
+				base := &http.Transport{DialContext: dial, Protocols: &protocols}
 				transport := newNetworkTransport(t, base, func(o *client.Options) {
 					o.DisableKeys = true
 					if test.isWrapped {

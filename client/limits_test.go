@@ -4,16 +4,15 @@ import (
 	"context"
 	"errors"
 	"io"
-	"net"
 	"net/http"
 	"strings"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/onceberg/onceberg/client"
 	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 // The last attempt starts before the lifetime of the key ends.
@@ -192,45 +191,6 @@ func TestRetryAfter(t *testing.T) {
 	}
 }
 
-// pipeNetwork connects an HTTP client and server in memory, because synctest can't wait on TCP
-// connections.
-type pipeNetwork struct {
-	conns  chan net.Conn
-	closed chan struct{}
-	close  func()
-}
-
-func newPipeNetwork() *pipeNetwork {
-	p := &pipeNetwork{conns: make(chan net.Conn), closed: make(chan struct{})}
-	p.close = sync.OnceFunc(func() { close(p.closed) })
-	return p
-}
-
-// Dial waits until the server accepts the connection. After Close, it fails like a refused
-// connection.
-func (p *pipeNetwork) Dial(context.Context, string, string) (net.Conn, error) {
-	client, server := net.Pipe()
-	select {
-	case p.conns <- server:
-		return client, nil
-	case <-p.closed:
-		return nil, failedDial.err
-	}
-}
-
-func (p *pipeNetwork) Accept() (net.Conn, error) {
-	select {
-	case c := <-p.conns:
-		return c, nil
-	case <-p.closed:
-		return nil, net.ErrClosed
-	}
-}
-
-func (p *pipeNetwork) Close() error { p.close(); return nil }
-
-func (p *pipeNetwork) Addr() net.Addr { return &net.UnixAddr{Name: "pipe", Net: "pipe"} }
-
 // newPipeTransport returns a Transport connected to an in-memory server that passes mutations to
 // the given handler.
 func newPipeTransport(t *testing.T, mutation http.HandlerFunc, change func(*client.Options)) *client.Transport {
@@ -242,23 +202,14 @@ func newPipeTransport(t *testing.T, mutation http.HandlerFunc, change func(*clie
 // returns a transport that reaches it.
 func servePipes(t *testing.T, config string, mutation http.HandlerFunc) *http.Transport {
 	t.Helper()
-	p := newPipeNetwork()
-	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	_, dial := testkit.ServeInMemory(t, &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodGet {
 			_, _ = io.WriteString(w, config)
 			return
 		}
 		mutation(w, r)
-	})}
-	var serving sync.WaitGroup
-	serving.Go(func() { _ = server.Serve(p) })
-	network := &http.Transport{DialContext: p.Dial}
-	t.Cleanup(func() {
-		network.CloseIdleConnections()
-		_ = server.Close()
-		serving.Wait()
-	})
-	return network
+	})})
+	return &http.Transport{DialContext: dial}
 }
 
 // newNetworkTransport returns a Transport on a real http.Transport, with short pauses.

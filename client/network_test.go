@@ -55,7 +55,7 @@ func TestResentByNetHTTP(t *testing.T) {
 	} {
 		// In real time, net/http does not reuse a connection if its writer stalls for 50 milliseconds.
 		synctest.Test(t, func(t *testing.T) {
-			network := newPipeNetwork()
+			network := pipenet.Listen()
 			go func() {
 				defer network.Close()
 				serveConnection(network, configResponse)
@@ -63,8 +63,8 @@ func TestResentByNetHTTP(t *testing.T) {
 					serveConnection(network, second)
 				}
 			}()
-			transport := newNetworkTransport(t, &http.Transport{DialContext: network.Dial}, func(o *client.Options) { o.MaxAttempts = 1 })
-			_, err := transport.RoundTrip(newPost(t, namespaces))
+			transport := newNetworkTransport(t, &http.Transport{DialContext: pipenet.Dial}, func(o *client.Options) { o.MaxAttempts = 1 })
+			_, err := transport.RoundTrip(newPost(t, "http://"+network.Addr().String()+"/v1/namespaces"))
 			if e, ok := errors.AsType[*client.Error](err); !ok || !e.StateUnknown || e.Attempts != 1 {
 				t.Errorf("second response %q: RoundTrip() error = %v, want state unknown after 1 attempt", second, err)
 			}
@@ -84,14 +84,14 @@ func TestExpiredKeyIsNotResentByNetHTTP(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		clock := &fakeClock{now: time.Now()}
 		var drops atomic.Int32
-		url := pipenet.Serve(t, &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		url, dial := testkit.ServeInMemory(t, &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.Method == http.MethodDelete && drops.Add(1) == 1 {
 				clock.advance(time.Hour)
 				panic(http.ErrAbortHandler)
 			}
 			_, _ = io.WriteString(w, configWithKeys)
 		})})
-		transport := newNetworkTransport(t, &http.Transport{DialContext: pipenet.Dial}, func(o *client.Options) { o.Clock = clock })
+		transport := newNetworkTransport(t, &http.Transport{DialContext: dial}, func(o *client.Options) { o.Clock = clock })
 		_, err := transport.RoundTrip(newRequest(t, http.MethodDelete, url+"/v1/namespaces/db", ""))
 		synctest.Wait()
 		if !errors.Is(err, client.ErrLifetime) || !client.IsStateUnknown(err) || drops.Load() != 1 {
@@ -148,7 +148,7 @@ func TestExpiredKeyResentByBase(t *testing.T) {
 					clock := &fakeClock{now: time.Now()}
 					dropEnded := make(chan struct{})
 					var resends atomic.Int32
-					url := pipenet.Serve(t, &http.Server{Protocols: protocols, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+					handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 						switch {
 						case r.Method == http.MethodGet:
 							<-dropEnded
@@ -162,8 +162,9 @@ func TestExpiredKeyResentByBase(t *testing.T) {
 							resends.Add(1)
 							w.WriteHeader(http.StatusNoContent)
 						}
-					})})
-					network := &http.Transport{DialContext: pipenet.Dial, Protocols: protocols}
+					})
+					url, dial := testkit.ServeInMemory(t, &http.Server{Protocols: protocols, Handler: handler})
+					network := &http.Transport{DialContext: dial, Protocols: protocols}
 					transport := newNetworkTransport(t, network, func(o *client.Options) {
 						o.Base = resendingBase{network}
 						o.Clock = clock

@@ -20,8 +20,9 @@ func TestCustomSpec(t *testing.T) {
 		{ID: "charge", Method: http.MethodPost, Path: "/orders/{id}:charge"},
 		{ID: "upload", Method: http.MethodPost, Path: "/files/v{n}.json", Idempotent: true, KeyHeader: "Idempotency-Key"},
 	}
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) }))
-	defer server.Close()
+	server := httptest.NewTestServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusBadGateway)
+	}))
 	for _, test := range []struct {
 		path     string
 		lifetime time.Duration

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/client"
-	"github.com/onceberg/onceberg/internal/testkit/pipenet"
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/runtime"
 )
 
@@ -23,10 +23,10 @@ const (
 
 // serveMoved starts a server that redirects every request to /moved, where it responds with config.
 // It counts the mutations that it redirects.
-func serveMoved(t *testing.T, status int, config string) (string, *atomic.Int32) {
+func serveMoved(t *testing.T, status int, config string) (string, testkit.DialFunc, *atomic.Int32) {
 	t.Helper()
 	redirected := &atomic.Int32{}
-	url := pipenet.Serve(t, &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	url, dial := testkit.ServeInMemory(t, &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body)
 		if strings.HasPrefix(r.URL.Path, "/moved/") {
 			_, _ = io.WriteString(w, config)
@@ -37,7 +37,7 @@ func serveMoved(t *testing.T, status int, config string) (string, *atomic.Int32)
 		}
 		http.Redirect(w, r, "/moved"+r.URL.Path+"?token=s3cret", status)
 	})})
-	return url, redirected
+	return url, dial, redirected
 }
 
 // statusOf sends a request through an http.Client, which follows redirects.
@@ -59,8 +59,8 @@ func TestRedirectedMutation(t *testing.T) {
 		{http.MethodPost, "/v1/namespaces/n/views", `{"name":"v"}`}, // accepts no key
 	}
 	run := func(t *testing.T, status int, config string, resolves bool) {
-		url, redirected := serveMoved(t, status, config)
-		transport := newNetworkTransport(t, &http.Transport{DialContext: pipenet.Dial}, func(o *client.Options) { o.ResolveCommits = resolves })
+		url, dial, redirected := serveMoved(t, status, config)
+		transport := newNetworkTransport(t, &http.Transport{DialContext: dial}, func(o *client.Options) { o.ResolveCommits = resolves })
 		if _, err := statusOf(transport, newRequest(t, http.MethodGet, url+"/v1/config", "")); err != nil {
 			t.Fatal(err)
 		}
@@ -117,8 +117,8 @@ func TestRedirectOutsideIceberg(t *testing.T) {
 	} {
 		for _, status := range []int{301, 302, 303} {
 			synctest.Test(t, func(t *testing.T) {
-				url, _ := serveMoved(t, status, "{}")
-				transport := newNetworkTransport(t, &http.Transport{DialContext: pipenet.Dial}, func(o *client.Options) {
+				url, dial, _ := serveMoved(t, status, "{}")
+				transport := newNetworkTransport(t, &http.Transport{DialContext: dial}, func(o *client.Options) {
 					o.Operations = []*runtime.Operation{test.op, keyless}
 					o.KeyLifetime = time.Hour
 				})

@@ -13,7 +13,7 @@ import (
 
 	"github.com/onceberg/onceberg/conformance"
 	"github.com/onceberg/onceberg/conformance/internal/rest"
-	"github.com/onceberg/onceberg/internal/testkit/pipenet"
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 // A server that does not respond to retries fails. It has one namespace, under any name.
@@ -22,7 +22,7 @@ func TestHangingServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var keys sync.Map
 		var exists atomic.Bool
-		url := pipenet.Serve(t, &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		url, dial := testkit.ServeInMemory(t, &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			io.Copy(io.Discard, r.Body) // net/http notices a disconnect only after the body
 			key := r.Header.Get("Idempotency-Key")
 			switch _, isRetry := keys.LoadOrStore(key, true); {
@@ -36,7 +36,7 @@ func TestHangingServer(t *testing.T) {
 			fmt.Fprint(w, `{"idempotency-key-lifetime":"PT30M"}`)
 		})})
 		options := conformance.Options{Only: []string{"dropNamespace/replay"}, Timeout: 8 * time.Second}
-		report, err := conformance.Run(rest.WithDialer(t.Context(), pipenet.Dial), conformance.Target{URL: url}, options)
+		report, err := conformance.Run(rest.WithDialer(t.Context(), dial), conformance.Target{URL: url}, options)
 		if err != nil {
 			t.Fatal(err)
 		}

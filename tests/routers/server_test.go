@@ -17,7 +17,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/onceberg/onceberg/internal/testkit/pipenet"
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/plaincatalog"
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 	"github.com/onceberg/onceberg/runtime"
@@ -60,8 +60,10 @@ func start(t *testing.T, basePath string, name plaincatalog.Name, build recipe) 
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { guard.Close(context.Background()) })
-	s.url, s.token = pipenet.Serve(t, build(s.backend, guard))+basePath+"/v1", s.NewToken()
-	s.client = &http.Client{Transport: &http.Transport{DialContext: pipenet.Dial}}
+	url, dial := testkit.ServeInMemory(t, build(s.backend, guard))
+	s.url = url + basePath + "/v1"
+	s.token = s.NewToken()
+	s.client = &http.Client{Transport: &http.Transport{DialContext: dial}}
 	t.Cleanup(s.client.CloseIdleConnections)
 	return s
 }

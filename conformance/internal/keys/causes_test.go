@@ -18,7 +18,7 @@ import (
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 	"github.com/onceberg/onceberg/conformance/internal/runner"
-	"github.com/onceberg/onceberg/internal/testkit/pipenet"
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/wait"
 )
 
@@ -215,10 +215,10 @@ type connectionKey struct{}
 func runNamespaceCases(t *testing.T, server *namespaceServer, ids ...string) map[string]runner.Result {
 	t.Helper()
 	server.reset()
-	url := pipenet.Serve(t, &http.Server{Handler: server, ConnContext: func(ctx context.Context, c net.Conn) context.Context {
+	url, dial := testkit.ServeInMemory(t, &http.Server{Handler: server, ConnContext: func(ctx context.Context, c net.Conn) context.Context {
 		return context.WithValue(ctx, connectionKey{}, c)
 	}})
-	ctx := rest.WithDialer(t.Context(), pipenet.Dial)
+	ctx := rest.WithDialer(t.Context(), dial)
 	client, err := rest.Connect(ctx, rest.Target{URL: url}, rest.Limits{Timeout: time.Minute, Connections: 8})
 	if err != nil {
 		t.Fatal(err)

@@ -12,7 +12,7 @@ import (
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 	"github.com/onceberg/onceberg/conformance/internal/runner"
-	"github.com/onceberg/onceberg/internal/testkit/pipenet"
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 func onFakeClock(t *testing.T, name string, test func(*testing.T)) {
@@ -25,8 +25,8 @@ func runBehind(t *testing.T, gateway func(server http.Handler) *http.Server, nam
 	t.Helper()
 	server := &namespaceServer{}
 	server.reset()
-	url := pipenet.Serve(t, gateway(server))
-	ctx := rest.WithDialer(t.Context(), pipenet.Dial)
+	url, dial := testkit.ServeInMemory(t, gateway(server))
+	ctx := rest.WithDialer(t.Context(), dial)
 	client, err := rest.Connect(ctx, rest.Target{URL: url}, rest.Limits{Timeout: time.Minute, Connections: 8})
 	if err != nil {
 		t.Fatal(err)

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
-	"github.com/onceberg/onceberg/internal/testkit/pipenet"
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 var dropNamespace = rest.Request{Method: http.MethodDelete, Path: "/namespaces/a"}
@@ -18,13 +18,13 @@ var dropNamespace = rest.Request{Method: http.MethodDelete, Path: "/namespaces/a
 // responding to a mutation.
 func connectInMemory(t *testing.T, onMutation func(*http.Request)) *rest.Client {
 	t.Helper()
-	url := pipenet.Serve(t, &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	url, dial := testkit.ServeInMemory(t, &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodGet {
 			onMutation(r)
 		}
 		io.WriteString(w, "{}")
 	})})
-	client, err := rest.Connect(rest.WithDialer(t.Context(), pipenet.Dial), rest.Target{URL: url}, rest.Limits{Timeout: time.Second})
+	client, err := rest.Connect(rest.WithDialer(t.Context(), dial), rest.Target{URL: url}, rest.Limits{Timeout: time.Second})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 	"github.com/onceberg/onceberg/conformance/internal/runner"
-	"github.com/onceberg/onceberg/internal/testkit/pipenet"
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 // After throttling, many clean-ups share few requests. Their wait for each other must not count as a server without progress.
@@ -21,7 +21,7 @@ func TestInterruptAfterThrottlingLeavesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var isThrottling atomic.Bool
 		throttle := limited(http.StatusTooManyRequests)
-		url := pipenet.Serve(t, &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		url, dial := testkit.ServeInMemory(t, &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if isThrottling.Load() {
 				w.WriteHeader(throttle(r))
 			} else {
@@ -29,7 +29,8 @@ func TestInterruptAfterThrottlingLeavesNothing(t *testing.T) {
 			}
 			io.WriteString(w, `{"identifiers":[{"name":"a"},{"name":"b"}]}`)
 		})})
-		client, err := rest.Connect(rest.WithDialer(t.Context(), pipenet.Dial), rest.Target{URL: url}, rest.Limits{Timeout: 30 * time.Second, Connections: 99})
+		limits := rest.Limits{Timeout: 30 * time.Second, Connections: 99}
+		client, err := rest.Connect(rest.WithDialer(t.Context(), dial), rest.Target{URL: url}, limits)
 		if err != nil {
 			t.Fatal(err)
 		}

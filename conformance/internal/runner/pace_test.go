@@ -15,7 +15,7 @@ import (
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 	"github.com/onceberg/onceberg/conformance/internal/runner"
-	"github.com/onceberg/onceberg/internal/testkit/pipenet"
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 const roundTrip = 300 * time.Millisecond
@@ -23,11 +23,12 @@ const roundTrip = 300 * time.Millisecond
 // runOn runs cases against a server that takes its statuses from respond. Every case must pass.
 func runOn(t *testing.T, respond func(*http.Request) int, parallel int, cases []runner.Case) {
 	t.Helper()
-	url := pipenet.Serve(t, &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	url, dial := testkit.ServeInMemory(t, &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(respond(r))
 		io.WriteString(w, "{}")
 	})})
-	client, err := rest.Connect(rest.WithDialer(t.Context(), pipenet.Dial), rest.Target{URL: url}, rest.Limits{Timeout: 30 * time.Second, Connections: 99})
+	limits := rest.Limits{Timeout: 30 * time.Second, Connections: 99}
+	client, err := rest.Connect(rest.WithDialer(t.Context(), dial), rest.Target{URL: url}, limits)
 	if err != nil {
 		t.Fatal(err)
 	}

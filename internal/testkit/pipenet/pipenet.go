@@ -1,5 +1,7 @@
-// Package pipenet provides an in-memory network. Unlike real sockets, it lets the synctest clock
-// advance while a server is waiting for requests.
+// Package pipenet provides an in-memory network for the synctest tests that httptest.NewTestServer
+// can't serve, because it doesn't expose its listener and routes every address to one server. The
+// proxy command serves on a listener of its own and dials catalogs by address, and some client
+// tests write raw HTTP/1 responses or HTTP/2 frames. Other tests use testkit.ServeInMemory.
 package pipenet
 
 import (
@@ -51,20 +53,8 @@ func (l *listener) Close() error {
 // Addr implements net.Listener.
 func (l *listener) Addr() net.Addr { return l.address }
 
-// serverConn reports IP addresses, because a router might treat net.Pipe's address, "pipe", as a
-// host name and try to resolve it.
-type serverConn struct {
-	net.Conn
-	address net.Addr
-}
-
-// LocalAddr implements net.Conn.
-func (c serverConn) LocalAddr() net.Addr { return c.address }
-
-// RemoteAddr implements net.Conn.
-func (c serverConn) RemoteAddr() net.Addr { return c.address }
-
 // Dial connects to a listener created by Listen. It can be used as http.Transport.DialContext.
+// It waits for Accept, and fails like a refused connection once the listener is closed.
 func Dial(_ context.Context, _, address string) (net.Conn, error) {
 	found, _ := listeners.Load(address)
 	l, ok := found.(*listener)
@@ -73,10 +63,10 @@ func Dial(_ context.Context, _, address string) (net.Conn, error) {
 	}
 	client, server := net.Pipe()
 	select {
-	case l.conns <- serverConn{server, l.address}:
+	case l.conns <- server:
 		return client, nil
 	case <-l.ctx.Done():
-		return nil, net.ErrClosed
+		return nil, &net.OpError{Op: "dial", Err: net.ErrClosed}
 	}
 }
 
