@@ -14,10 +14,13 @@ var users = map[string]string{"Bearer alice-old": "alice", "Bearer alice-new": "
 
 func openDatabase() (*sql.DB, error) {
 	db, err := sql.Open("sqlite", "file:pets.db?_pragma=busy_timeout(10000)&_pragma=journal_mode(WAL)&_txlock=immediate")
-	if err == nil {
-		_, err = db.Exec("CREATE TABLE IF NOT EXISTS users (name); CREATE TABLE IF NOT EXISTS pets (name)")
+	if err != nil {
+		return nil, err
 	}
-	return db, err
+	if _, err := db.Exec("CREATE TABLE IF NOT EXISTS users (name); CREATE TABLE IF NOT EXISTS pets (name)"); err != nil {
+		return nil, err
+	}
+	return db, nil
 }
 
 type petstore struct{ db *sql.DB }

@@ -78,7 +78,10 @@ func changedRow(result sql.Result, err error) (bool, error) {
 		return false, err
 	}
 	rows, err := result.RowsAffected()
-	return rows > 0, err
+	if err != nil {
+		return false, err
+	}
+	return rows > 0, nil
 }
 
 // PostgreSQL error codes.

@@ -32,7 +32,10 @@ type propertyMap map[string]string
 // Value implements driver.Valuer.
 func (p propertyMap) Value() (driver.Value, error) {
 	text, err := json.Marshal(p)
-	return string(text), err
+	if err != nil {
+		return nil, err
+	}
+	return string(text), nil
 }
 
 // setProperties adds or replaces properties. It returns a 400 for NUL, which PostgreSQL can't store.
@@ -49,8 +52,10 @@ func (row *namespace) setProperties(properties map[string]string) error {
 // findNamespace returns a namespace or a 404.
 func (s *store) findNamespace(ctx context.Context, levels []string, lock string) (*namespace, error) {
 	row := &namespace{Levels: levels}
-	err := s.find(ctx, row, levels, lock)
-	return row, orNotFound(err, "Namespace", strings.Join(levels, "."))
+	if err := s.find(ctx, row, levels, lock); err != nil {
+		return nil, orNotFound(err, "Namespace", strings.Join(levels, "."))
+	}
+	return row, nil
 }
 
 func (s *store) createNamespace(ctx context.Context, in catalog.CreateNamespaceInput) (*catalog.CreateNamespaceResponse, error) {
@@ -124,7 +129,10 @@ func (s *store) updateProperties(
 		response, err = tx.mergeProperties(ctx, in)
 		return err
 	})
-	return response, err
+	if err != nil {
+		return nil, err
+	}
+	return response, nil
 }
 
 // mergeProperties reads, changes and rewrites a namespace's properties. It needs a transaction.

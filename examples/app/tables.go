@@ -29,8 +29,10 @@ func (t *table) String() string { return strings.Join(t.names(), ".") }
 // findTable returns a table or a 404.
 func (s *store) findTable(ctx context.Context, levels []string, name string) (*table, error) {
 	row := &table{Namespace: levels, Name: name}
-	err := s.find(ctx, row, row.names(), "")
-	return row, orNotFound(err, "Table", row.String())
+	if err := s.find(ctx, row, row.names(), ""); err != nil {
+		return nil, orNotFound(err, "Table", row.String())
+	}
+	return row, nil
 }
 
 // lockTable loads a row. In transactional mode it stays locked until the request ends, so changes
@@ -68,7 +70,10 @@ func (s *store) insertTable(ctx context.Context, row *table, location string) (i
 	if hasCode(err, foreignKeyViolation) {
 		return false, notFound("Namespace", strings.Join(row.Namespace, "."))
 	}
-	return inserted, err
+	if err != nil {
+		return false, err
+	}
+	return inserted, nil
 }
 
 func (s *store) createTable(ctx context.Context, in catalog.CreateTableInput) (*catalog.LoadTableResult, error) {
@@ -144,11 +149,15 @@ func (s *store) listTables(ctx context.Context, in catalog.ListTablesInput) (*ca
 		return nil, err
 	}
 	page, next, err := metadata.SelectPage(names, in.PageToken, in.PageSize)
+	if err != nil {
+		return nil, err
+	}
+
 	response := &catalog.ListTablesResponse{NextPageToken: next}
 	for _, name := range page {
 		response.Identifiers = append(response.Identifiers, catalog.TableIdentifier{Namespace: levels, Name: name})
 	}
-	return response, err
+	return response, nil
 }
 
 func (s *store) tableExists(ctx context.Context, in catalog.TableExistsInput) error {

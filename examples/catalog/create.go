@@ -77,5 +77,8 @@ func (s *server) writeIfNew(ctx context.Context, tx metadata.Transaction, e entr
 	if err != nil || table == nil {
 		return nil, err
 	}
-	return table, s.files.Write(ctx, &table.File)
+	if err := s.files.Write(ctx, &table.File); err != nil {
+		return nil, err
+	}
+	return table, nil
 }

@@ -42,7 +42,10 @@ type propertyMap map[string]string
 // Value implements driver.Valuer.
 func (p propertyMap) Value() (driver.Value, error) {
 	text, err := json.Marshal(p)
-	return string(text), err
+	if err != nil {
+		return nil, err
+	}
+	return string(text), nil
 }
 
 // openDatabase opens the database and creates any missing tables. An empty DSN selects a SQLite
@@ -169,8 +172,11 @@ func (s *server) findNamespace(ctx context.Context, name string) (*namespaceRow,
 	row := &namespaceRow{Name: name}
 	if checkName(name) == nil { // an invalid name cannot exist
 		err := s.selectLocked(ctx).Model(row).WherePK().Scan(ctx)
+		if err == nil {
+			return row, nil
+		}
 		if !errors.Is(err, sql.ErrNoRows) {
-			return row, timeoutAs503(ctx, err)
+			return nil, timeoutAs503(ctx, err)
 		}
 	}
 	return nil, runtime.Errorf(http.StatusNotFound, "NoSuchNamespaceException", "Namespace does not exist: %s", withDots(name))

@@ -47,8 +47,11 @@ func (s *server) findFile(ctx context.Context, e entry) (location string, err er
 	if checkName(e.namespace) == nil && checkName(e.name) == nil {
 		err = s.selectLocked(ctx).TableExpr("?", e.kind.sqlTable()).Column("metadata_location").
 			Where("namespace = ? AND name = ?", e.namespace, e.name).Scan(ctx, &location)
+		if err == nil {
+			return location, nil
+		}
 		if !errors.Is(err, sql.ErrNoRows) {
-			return location, timeoutAs503(ctx, err)
+			return "", timeoutAs503(ctx, err)
 		}
 	}
 	return "", runtime.Errorf(http.StatusNotFound, "NoSuch"+string(e.kind)+"Exception", "%s does not exist: %s", e.kind, e)
@@ -63,8 +66,11 @@ func (s *server) lockName(ctx context.Context, e entry) (kind, error) {
 
 	for _, k := range kinds {
 		_, err := s.findFile(ctx, entry{k, e.namespace, e.name})
+		if err == nil {
+			return k, nil
+		}
 		if !isNotFound(err) {
-			return k, err
+			return "", err
 		}
 	}
 	return "", checkName(e.name)
@@ -111,7 +117,10 @@ func (s *server) entryNames(ctx context.Context, k kind, namespace string) (name
 		return nil, err
 	}
 	err = s.conn(ctx).NewRaw("SELECT name FROM ? WHERE namespace = ?", k.sqlTable(), namespace).Scan(ctx, &names)
-	return names, timeoutAs503(ctx, err)
+	if err != nil {
+		return nil, timeoutAs503(ctx, err)
+	}
+	return names, nil
 }
 
 func (s *server) list(ctx context.Context, k kind, namespace string, token *string, size *int64) (*catalog.ListTablesResponse, error) {

@@ -20,8 +20,10 @@ func (s *server) createNamespace(ctx context.Context, in catalog.CreateNamespace
 	if err != nil {
 		return nil, err
 	}
-	err = s.insertNamespace(ctx, row) // 409 if it exists
-	return &catalog.CreateNamespaceResponse{Namespace: in.Body.Namespace, Properties: row.Properties}, err
+	if err := s.insertNamespace(ctx, row); err != nil { // 409 if it exists
+		return nil, err
+	}
+	return &catalog.CreateNamespaceResponse{Namespace: in.Body.Namespace, Properties: row.Properties}, nil
 }
 
 // newNamespace validates a request, locks the parent namespace, and returns the row to insert.

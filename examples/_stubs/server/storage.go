@@ -30,7 +30,10 @@ type propertyMap map[string]string
 // Value implements driver.Valuer.
 func (p propertyMap) Value() (driver.Value, error) {
 	text, err := json.Marshal(p)
-	return string(text), err
+	if err != nil {
+		return nil, err
+	}
+	return string(text), nil
 }
 
 // New returns a server that stores its namespaces in db.
