@@ -14,7 +14,7 @@ func (s *server) peek(ctx context.Context, e entry, mayExist bool) *namespaceRow
 		return nil
 	}
 	row := &namespaceRow{Name: e.namespace}
-	query := s.selectUnlocked().Model(row).WherePK()
+	query := s.pools.selectUnlocked().Model(row).WherePK()
 	for _, k := range kinds {
 		if k != e.kind || !mayExist {
 			query.Where("NOT EXISTS (SELECT 1 FROM ? WHERE namespace = ? AND name = ?)", k.sqlTable(), e.namespace, e.name)

@@ -91,7 +91,7 @@ func (s *server) withHealth(next http.Handler) http.Handler {
 		case "/healthz":
 			fmt.Fprintln(w, "ok")
 		case "/readyz":
-			if err := s.checkDB(r.Context()); err != nil {
+			if err := s.pools.check(r.Context()); err != nil {
 				http.Error(w, "the database is unavailable", http.StatusServiceUnavailable)
 				return
 			}

@@ -53,7 +53,7 @@ func TestReadmeGeneratedServer(t *testing.T) {
 	checkExcerpt(t, "replace "+imports.Module+" => ", manual.Read(t, dir, "go.mod"))
 	checkExcerpt(t, spec, manual.Read(t, dir, "rest-catalog-open-api.yaml"))
 	checkGeneratedCode(t, generated, dir)
-	checkExcerpt(t, wiring, manual.Read(t, dir, "server.go")+manual.Read(t, dir, "router.go"))
+	checkExcerpt(t, wiring, manual.Read(t, dir, "server.go")+manual.Read(t, dir, "pools.go")+manual.Read(t, dir, "router.go"))
 	if !strings.Contains(manual.Read(t, dir, "namespaces.go"), function) {
 		t.Fatalf("namespaces.go lacks:\n%s", function)
 	}
