@@ -26,10 +26,10 @@ func newInitCommand() *cobra.Command {
 			"With --generate, it writes only the spec, the settings, the generated package and its\n" +
 			"go:generate directive. Next to existing Go code, --spec or an existing configuration\n" +
 			"implies --generate. \"gen stubs\" then writes methods for you to fill in.\n\n" +
-			"--generate also accepts the spec of another API, which gets none of Iceberg's settings.\n\n" +
+			"--generate also accepts a non-Iceberg API's spec, which gets none of Iceberg's settings.\n\n" +
 			"In a new project, init copies the file that --spec names, and gen then reads the copy. A\n" +
-			"spec that refers to other files is read in place, and so is another API's spec that is\n" +
-			"inside the module.\n\n" +
+			"spec that refers to other files is read in place, and so is a non-Iceberg API's spec\n" +
+			"that is inside the module.\n\n" +
 			"To choose the module name, run \"go mod init\" first. If the directory or a parent has a\n" +
 			"go.mod, the server joins that module. init adds onceberg to go.mod, and updates go.sum\n" +
 			"and vendor. It lists the direct requirements and tools whose versions change, but not\n" +
@@ -55,7 +55,7 @@ func newInitCommand() *cobra.Command {
 	cmd.Flags().StringVar(&options.Router, "router", "",
 		"echo, echo5, or http for net/http (default: taken from "+generator.ConfigFile+" or existing code, otherwise echo)")
 	cmd.Flags().StringVar(&options.Spec, "spec", "",
-		"Iceberg's spec, 1.11.0 or later, or with --generate another API's (default: the bundled spec)")
+		"Iceberg's spec, 1.11.0 or later, or with --generate a non-Iceberg API's (default: the bundled spec)")
 	cmd.Flags().BoolVar(&options.Generate, "generate", false,
 		"write the generated package without a server, in an empty directory or next to existing code")
 	showOnlySharedFlags(cmd)

@@ -15,7 +15,7 @@ func newReportCommand(c *config) *cobra.Command {
 			"a failure, how the caller's permissions are checked, which statuses are stored, and\n" +
 			"which response fields are secret. It also lists the remaining operations and the\n" +
 			"repairs that gen made to the spec, and prints every warning for every place.\n\n" +
-			"On an API other than Iceberg's, the permission check is the nearest single-object GET up\n" +
+			"On a non-Iceberg API, the permission check is the nearest single-object GET up\n" +
 			"the path, such as /orders/{id}, or else a fallback such as /Orders({id}) or\n" +
 			"/orders/{id}.json. The guard can't use a GET that:\n\n" +
 			"  - has no ID in its last segment, such as /account or /orders/{id}/notes, because many\n" +

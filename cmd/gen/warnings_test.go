@@ -77,8 +77,8 @@ func TestKeylessIcebergMutations(t *testing.T) {
 	old := filepath.Join(saveFiles(t, map[string]string{"old.yaml": catalog}), "old.yaml")
 	expectWarning(t, gen(moved, "diff", old, "-"), "", "")
 
-	otherAPI := strings.Replace(moved, "namespaces", "contracts", 1)
-	expectWarning(t, reportOn(otherAPI), "no operation declares", "")
+	nonIceberg := strings.Replace(moved, "namespaces", "contracts", 1)
+	expectWarning(t, reportOn(nonIceberg), "no operation declares", "")
 }
 
 func TestRepeatedEntriesGetOneWarning(t *testing.T) {
@@ -280,7 +280,7 @@ components:
 		"path and ID":   {edits: []string{"/v1/", "/iceberg/", "getConfig", "config"}, want: "lacks the operationId"},
 		"second config": {edits: []string{"/v1/config:", ownConfig}},
 		"no prefix":     {edits: []string{"Iceberg", "", "endpoints", "other"}, want: "lacks endpoints, so"},
-		"another API":   {edits: []string{"Iceberg", "", "endpoints", "other", "namespaces", "jobs"}},
+		"non-Iceberg":   {edits: []string{"Iceberg", "", "endpoints", "other", "namespaces", "jobs"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -34,7 +34,7 @@ func TestDocumentedCode(t *testing.T) {
 			text = strings.Replace(text, manual.Section(t, text, heading), "", 1)
 		}
 		if page == "docs/generator/other-apis.md" {
-			// TestOtherAPIsPage in package starter runs the opening.
+			// TestNonIcebergAPIsPage in package starter runs the opening.
 			_, text, _ = strings.Cut(text, "\n## ")
 		}
 		for _, block := range manual.CodeBlock.FindAllStringSubmatch(text, -1) {

@@ -69,8 +69,8 @@ Once a method is implemented, add its line to the API at server/server.go:...
 	r.CheckOutput("HTTP/1.1 204 No Content\nHTTP/1.1 204 No Content\nIdempotency-Replayed: true\n")
 }
 
-// TestOtherAPIsPage follows the manual from a spec other than Iceberg's to a replay.
-func TestOtherAPIsPage(t *testing.T) {
+// TestNonIcebergAPIsPage follows the manual from a spec other than Iceberg's to a replay.
+func TestNonIcebergAPIsPage(t *testing.T) {
 	testkit.SkipIfShort(t, "builds a server")
 	t.Parallel()
 	r := manual.NewReader(t)

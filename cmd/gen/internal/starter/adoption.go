@@ -25,8 +25,8 @@ type adoption struct {
 	// ServesGenerated is true if the user asked for generated handlers, which, unlike the existing
 	// ones, can use the guard's transaction.
 	ServesGenerated bool
-	// IsOtherAPI is true if the generated package implements an API other than Iceberg's.
-	IsOtherAPI bool
+	// IsNonIceberg is true if the generated package implements a non-Iceberg API.
+	IsNonIceberg bool
 }
 
 func newAdoption(router string, db database, servesGenerated bool) *adoption {
@@ -86,7 +86,7 @@ func (a *adoption) libraryImports() []string {
 	if a.Fiber() != "" || a.Router == "gin" {
 		imports = append(imports, "net/http")
 	}
-	if a.IsOtherAPI {
+	if a.IsNonIceberg {
 		imports = append(imports, "os")
 	}
 	return slices.Sorted(slices.Values(append(imports, onceberg+"/runtime")))

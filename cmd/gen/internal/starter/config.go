@@ -44,8 +44,8 @@ func newConfig(v values) ([]byte, error) {
 var icebergSetting = regexp.MustCompile(`\n(?:#.*\n)+(raw|optional|rules):(?: \[(.*)\])?\n`)
 
 // pruneConfig removes the names that a spec lacks from newConfig's result, and any setting left
-// without a name. Another API gets none of these settings, because its TableMetadata would
-// have nothing to do with Iceberg's.
+// without a name. A non-Iceberg API gets none of these settings, because its TableMetadata
+// would have nothing to do with Iceberg's.
 func pruneConfig(text []byte, d *document.Document) []byte {
 	isIceberg := derivesFromIceberg(d)
 	return icebergSetting.ReplaceAllFunc(text, func(paragraph []byte) []byte {

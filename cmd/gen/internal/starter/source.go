@@ -21,15 +21,15 @@ func derivesFromIceberg(d *document.Document) bool {
 	return d.IsIceberg() || (hasCreateView && hasName(d, "raw", "TableMetadata") && hasName(d, "raw", "ViewMetadata"))
 }
 
-// isOtherAPI reports whether text is the OpenAPI spec of an API other than Iceberg's.
-func isOtherAPI(file string, text []byte) bool {
+// isNonIceberg reports whether text is the OpenAPI spec of a non-Iceberg API.
+func isNonIceberg(file string, text []byte) bool {
 	d, _, err := document.Load(file, text)
 	return err == nil && !derivesFromIceberg(d)
 }
 
-// placeOtherSpec returns the spec setting for an API other than Iceberg's. The user maintains that
+// placeNonIcebergSpec returns the spec setting for a non-Iceberg API. The user maintains that
 // file, so it is copied only if the module wouldn't otherwise contain it.
-func (p *Project) placeOtherSpec(source string, text []byte) (string, error) {
+func (p *Project) placeNonIcebergSpec(source string, text []byte) (string, error) {
 	source, err := filepath.Abs(source)
 	if err != nil {
 		return "", err
@@ -78,7 +78,7 @@ func noKeysError(source string, text []byte) error {
 		"https://github.com/onceberg/onceberg/blob/main/docs/generator/README.md#advertise-keys-with-an-older-spec", source)
 }
 
-// notIcebergError explains why init can't write the starter server for another API's spec.
+// notIcebergError explains why init can't write the starter server for a non-Iceberg API's spec.
 func notIcebergError(file string) error {
-	return fmt.Errorf("%s is not Iceberg's spec, which the catalog server needs; for another API, add --generate", file)
+	return fmt.Errorf("%s is not Iceberg's spec, which the catalog server needs; for a non-Iceberg API, add --generate", file)
 }

@@ -42,7 +42,7 @@ func TestSettingsMatchSpec(t *testing.T) {
 		"optional: [CreateViewRequest.properties]\nrules:\n"
 	namespaces := strings.Replace(orders, "/orders", "/v1/{prefix}/namespaces", 1)
 	for name, test := range map[string]struct{ spec, want string }{
-		"other API":       {orders, "spec: own.yaml\n" + commonSettings},
+		"non-Iceberg API": {orders, "spec: own.yaml\n" + commonSettings},
 		"other header":    {strings.Replace(orders, "Idempotency-Key", "Request-Token", 1), "spec: own.yaml\n" + commonSettings},
 		"Iceberg's names": {strings.Replace(orders, "createOrder", "createView", 1) + schemas, "spec: own.yaml\n" + commonSettings},
 		"only namespaces": {namespaces, catalog + "rules:\n"},
@@ -170,14 +170,14 @@ func TestOnlyCatalogsRequireIdempotencyKeys(t *testing.T) {
 		server           bool
 		want             string // part of the error
 	}{
-		"old catalog":                {spec: oldCatalog, want: advice},
-		"not OpenAPI 3":              {spec: "swagger: '1.2'", want: "OpenAPI 3"},
-		"syntax error":               {spec: orders + "\tbroken", want: "own.yaml:9: invalid YAML"},
-		"syntax error, for a server": {spec: "\tbroken", server: true, want: "own.yaml:1: invalid YAML"},
-		"server for another API":     {spec: orders, server: true, want: "add --generate"},
-		"replaces another API":       {spec: keyless, configured: orders},
-		"replaces a catalog's spec":  {spec: keyless, configured: string(spec.Document()), want: advice},
-		"old catalog replaces a new": {spec: oldCatalog, configured: string(spec.Document()), want: advice},
+		"old catalog":                  {spec: oldCatalog, want: advice},
+		"not OpenAPI 3":                {spec: "swagger: '1.2'", want: "OpenAPI 3"},
+		"syntax error":                 {spec: orders + "\tbroken", want: "own.yaml:9: invalid YAML"},
+		"syntax error, for a server":   {spec: "\tbroken", server: true, want: "own.yaml:1: invalid YAML"},
+		"server for a non-Iceberg API": {spec: orders, server: true, want: "add --generate"},
+		"replaces a non-Iceberg API":   {spec: keyless, configured: orders},
+		"replaces a catalog's spec":    {spec: keyless, configured: string(spec.Document()), want: advice},
+		"old catalog replaces a new":   {spec: oldCatalog, configured: string(spec.Document()), want: advice},
 	} {
 		files := map[string]string{"go.mod": goMod, "own.yaml": test.spec}
 		if test.configured != "" {

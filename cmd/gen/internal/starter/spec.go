@@ -45,7 +45,7 @@ func (p *Project) addSpecAndConfig(source string, v values) error {
 	case isOther && p.writesServer:
 		return notIcebergError(file)
 	case isOther:
-		if v.Spec, err = p.placeOtherSpec(file, text); err != nil {
+		if v.Spec, err = p.placeNonIcebergSpec(file, text); err != nil {
 			return err
 		}
 	case source != "" && referenceToFile.Match(text): // a copy would not find the other files
@@ -66,7 +66,7 @@ func (p *Project) addSpecAndConfig(source string, v values) error {
 		v.Summaries = summariesFile
 		p.addIfMissing(summariesFile, spec.Summaries())
 	}
-	p.isOtherAPI = isOther
+	p.isNonIceberg = isOther
 	settings, err := newConfig(v)
 	if d != nil && !p.writesServer {
 		settings = pruneConfig(settings, d)
@@ -91,19 +91,20 @@ func (p *Project) addConfiguredSpec(source, target string) error {
 	hasTarget := err == nil
 	asksForOtherSpec := source != "" && !bytes.Equal(text, current)
 	isCopy := filepath.Dir(target) == p.dir && strings.ReplaceAll(filepath.Base(target), "onceberg-", "") == specFile
-	// Another API may get its keys from the also and header settings. The generator warns if not.
-	servesOtherAPI := !p.writesServer && isOtherAPI(source, text) && (!hasTarget || isOtherAPI(target, current))
-	p.isOtherAPI = servesOtherAPI || (!asksForOtherSpec && isOtherAPI(target, current))
+	// A non-Iceberg API may get its keys from the also and header settings. The generator warns
+	// if it doesn't.
+	servesNonIceberg := !p.writesServer && isNonIceberg(source, text) && (!hasTarget || isNonIceberg(target, current))
+	p.isNonIceberg = servesNonIceberg || (!asksForOtherSpec && isNonIceberg(target, current))
 	switch {
-	case hasTarget && !asksForOtherSpec && p.writesServer && isOtherAPI(target, current):
+	case hasTarget && !asksForOtherSpec && p.writesServer && isNonIceberg(target, current):
 		return notIcebergError(target)
 	case hasTarget && !asksForOtherSpec:
 		return nil
 	case hasTarget && !isCopy:
 		return fmt.Errorf("--spec does not replace %s; copy %s over it, or change spec in %s", target, source, p.ConfigFile)
-	case !declaresKeys(text) && !servesOtherAPI:
+	case !declaresKeys(text) && !servesNonIceberg:
 		return noKeysError(source, text)
-	case p.writesServer && isOtherAPI(source, text):
+	case p.writesServer && isNonIceberg(source, text):
 		return notIcebergError(source)
 	case hasTarget && !bytes.Equal(current, spec.Document()):
 		backup := target + ".old"

@@ -44,8 +44,8 @@ type Project struct {
 	hasCode  bool
 	// writesServer is true if the project gets the starter server, which needs Iceberg's spec.
 	writesServer bool
-	// isOtherAPI is true if the configuration's spec isn't Iceberg's.
-	isOtherAPI bool
+	// isNonIceberg is true if the configuration's spec isn't Iceberg's.
+	isNonIceberg bool
 	// imports lists the packages that the printed instructions use.
 	imports      []string
 	generatedDir string

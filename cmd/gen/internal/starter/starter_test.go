@@ -109,12 +109,12 @@ func TestPlan(t *testing.T) {
 			files: files{"go.mod": goMod, "app.go": "package main\nimport \"github.com/gin-gonic/gin\""},
 			want:  files{next: documented("Gin")},
 		},
-		"existing server on Gin with another API authenticates before the guard": {
+		"existing server on Gin with a non-Iceberg API authenticates before the guard": {
 			files: files{"go.mod": goMod, "app.go": "package main\nimport \"github.com/gin-gonic/gin\"", "api.yaml": otherSpec},
 			spec:  "api.yaml",
 			want:  files{next: "existing-server.md#routers.\n\thandler := transaction(router)"},
 		},
-		"existing server on Fiber with another API gets no wiring": {
+		"existing server on Fiber with a non-Iceberg API gets no wiring": {
 			files: files{"go.mod": goMod, "app.go": "package main\nimport \"github.com/gofiber/fiber/v3\"", "api.yaml": otherSpec},
 			spec:  "api.yaml",
 			want:  files{next: "existing-server.md#routers.\n\nAll nodes"},
@@ -139,12 +139,12 @@ func TestPlan(t *testing.T) {
 			files: files{"go.mod": goMod + "\nrequire " + bunModule + " v1.2.18 // indirect\n", "app.go": program}, generate: true,
 			want: files{next: `sqlguard.Open(ctx, "sqlite:keys.db", runtime.Config{})`},
 		},
-		"existing server with another API": {
+		"existing server with a non-Iceberg API": {
 			files: files{"go.mod": goMod, "app.go": program, "api.yaml": otherSpec},
 			spec:  "api.yaml",
 			want:  files{next: `"sqlite:keys.db", runtime.Config{SealKey: []byte(os.Getenv("SEAL_KEY"))})`},
 		},
-		"existing server with another API and its configuration": {
+		"existing server with a non-Iceberg API and its configuration": {
 			files: files{"go.mod": goMod, "app.go": program, "api.yaml": otherSpec, "onceberg.yaml": "spec: api.yaml"}, generate: true,
 			want: files{next: `"sqlite:keys.db", runtime.Config{SealKey: []byte(os.Getenv("SEAL_KEY"))})`},
 		},

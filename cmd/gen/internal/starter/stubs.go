@@ -36,7 +36,7 @@ type stubs struct {
 // GuardImports returns the packages needed to create the guard and join its transaction.
 func (s stubs) GuardImports() []string {
 	imports := slices.Concat(s.guardImports(), s.joinImports(), []string{onceberg + "/runtime"})
-	if s.IsOtherAPI {
+	if s.IsNonIceberg {
 		imports = append(imports, "os")
 	}
 	slices.Sort(imports)
@@ -54,7 +54,7 @@ func (p *Project) addStubs(o Options, config generator.Config, v values, code ex
 		return err
 	}
 	if p.adoption != nil {
-		p.adoption.IsOtherAPI = p.isOtherAPI
+		p.adoption.IsNonIceberg = p.isNonIceberg
 	}
 	if !code.runsGenerator {
 		if err := p.addGenerateDirective(config); err != nil {
@@ -66,7 +66,7 @@ func (p *Project) addStubs(o Options, config generator.Config, v values, code ex
 	}
 	lines := newAdoption(v.Router, p.module.findDatabase(code), true)
 	lines.Generated = &v
-	lines.IsOtherAPI = p.isOtherAPI
+	lines.IsNonIceberg = p.isNonIceberg
 	if !code.found {
 		p.imports = lines.libraryImports()
 	}
