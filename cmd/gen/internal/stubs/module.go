@@ -30,8 +30,8 @@ func importPathFrom(dir string, config generator.Config) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if i := strings.LastIndex(generated+"/", "/internal/"); i >= 0 && !strings.HasPrefix(importer+"/", generated[:i+1]) {
-		return "", fmt.Errorf("%s cannot import the internal package %s; choose a --dir within %s", importer, generated, generated[:i])
+	if parent, _, ok := strings.CutLast(generated+"/", "/internal/"); ok && !strings.HasPrefix(importer+"/", parent+"/") {
+		return "", fmt.Errorf("%s cannot import the internal package %s; choose a --dir within %s", importer, generated, parent)
 	}
 	return generated, nil
 }
