@@ -16,17 +16,17 @@ import (
 )
 
 const (
-	// lifetime is how long a name is kept. After that, the job that staged the table has probably
-	// failed.
-	lifetime = 24 * time.Hour
-	// maxRemoved limits the rows that one request removes.
-	maxRemoved = 16
-	// isCurrent is the SQL condition for a name's unexpired rows.
-	isCurrent = "name_hash = ? AND expires_at > ?"
+	// stagedLifetime is how long a name is kept. After that, the job that staged the table has
+	// probably failed.
+	stagedLifetime = 24 * time.Hour
+	// maxStagedRemoved limits the rows that one request removes.
+	maxStagedRemoved = 16
+	// stagedIsCurrent is the SQL condition for a name's unexpired rows.
+	stagedIsCurrent = "name_hash = ? AND expires_at > ?"
 )
 
-// row records one staging of a name. Several clients can stage the same name.
-type row struct {
+// stagedName records one staging of a name. Several clients can stage the same name.
+type stagedName struct {
 	bun.BaseModel `bun:"table:iceberg_staged_names"`
 
 	ID        string `bun:"id,pk"`
@@ -34,7 +34,7 @@ type row struct {
 	ExpiresAt int64  `bun:"expires_at"` // Unix milliseconds
 }
 
-func hashOf(n *database.Namespace, name string) string {
+func stagedHash(n *database.Namespace, name string) string {
 	return fmt.Sprintf("%x", sha256.Sum256([]byte(n.ID+"/"+name)))
 }
 
@@ -44,36 +44,36 @@ func Add(ctx context.Context, tx *database.Tx, n *database.Namespace, name strin
 	if err != nil {
 		return err
 	}
-	added := &row{ID: uuid.NewString(), NameHash: hashOf(n, name), ExpiresAt: now.Add(lifetime).UnixMilli()}
+	added := &stagedName{ID: uuid.NewString(), NameHash: stagedHash(n, name), ExpiresAt: now.Add(stagedLifetime).UnixMilli()}
 	if _, err := db.NewInsert().Model(added).Exec(ctx); err != nil {
 		return tx.WrapError("store staged table name", err)
 	}
-	return removeWhere(ctx, tx, "expires_at <= ?", now.UnixMilli())
+	return removeStagedWhere(ctx, tx, "expires_at <= ?", now.UnixMilli())
 }
 
 // Remove removes the name of a table that the transaction creates.
 func Remove(ctx context.Context, tx *database.Tx, n *database.Namespace, name string, now time.Time) error {
-	return removeWhere(ctx, tx, isCurrent, hashOf(n, name), now.UnixMilli())
+	return removeStagedWhere(ctx, tx, stagedIsCurrent, stagedHash(n, name), now.UnixMilli())
 }
 
 // Exists reports whether the named table is staged.
 func Exists(ctx context.Context, db bun.IDB, n *database.Namespace, name string, now time.Time) (bool, error) {
-	exists, err := db.NewSelect().Model((*row)(nil)).Where(isCurrent, hashOf(n, name), now.UnixMilli()).Exists(ctx)
+	exists, err := db.NewSelect().Model((*stagedName)(nil)).Where(stagedIsCurrent, stagedHash(n, name), now.UnixMilli()).Exists(ctx)
 	if err != nil {
 		return false, fmt.Errorf("look for staged table: %w: %w", database.ErrUnreachable, err)
 	}
 	return exists, nil
 }
 
-// removeWhere deletes up to maxRemoved matching rows. It deletes by primary key, because MySQL may
-// take gap locks on any other index.
-func removeWhere(ctx context.Context, tx *database.Tx, condition string, args ...any) error {
+// removeStagedWhere deletes up to maxStagedRemoved matching rows. It deletes by primary key,
+// because MySQL may take gap locks on any other index.
+func removeStagedWhere(ctx context.Context, tx *database.Tx, condition string, args ...any) error {
 	db, err := tx.Begin()
 	if err != nil {
 		return err
 	}
 	var ids []string
-	if err := db.NewSelect().Model((*row)(nil)).Column("id").Where(condition, args...).Limit(maxRemoved).Scan(ctx, &ids); err != nil {
+	if err := db.NewSelect().Model((*stagedName)(nil)).Column("id").Where(condition, args...).Limit(maxStagedRemoved).Scan(ctx, &ids); err != nil {
 		return tx.WrapError("read staged table names", err)
 	}
 	for _, id := range slices.Sorted(slices.Values(ids)) { // a consistent order prevents deadlocks
