@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
-	"github.com/onceberg/onceberg/conformance/internal/speclink"
 )
 
 // ServerWide is the operation of cases that run once for the whole server.
@@ -45,7 +44,7 @@ type Description struct {
 }
 
 // Link returns the URL of the source, or "".
-func (d Description) Link() string { return speclink.URL(d.Source) }
+func (d Description) Link() string { return URL(d.Source) }
 
 // Case is a runnable case for one operation.
 type Case struct {

@@ -1,5 +1,4 @@
-// Package speclink turns a case's citation into a link to that part of the spec.
-package speclink
+package runner
 
 import (
 	_ "embed"
