@@ -8,7 +8,6 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/internal/catalog/claims"
 	"github.com/onceberg/onceberg/cmd/server/internal/catalog/database"
 	"github.com/onceberg/onceberg/cmd/server/internal/catalog/entry"
-	"github.com/onceberg/onceberg/cmd/server/internal/catalog/staged"
 	"github.com/onceberg/onceberg/internal/database/sqltx"
 )
 
@@ -150,7 +149,7 @@ func (c *Catalog) storeChange(ctx context.Context, tx *database.Tx, ch change, i
 		err = c.claims.Store(ctx, tx, ch.claims, ch.next)
 	}
 	if stored && err == nil && ch.endsStaging {
-		err = staged.Remove(ctx, tx, ch.claims.Namespace, ch.id.Name, c.config.Now())
+		err = Remove(ctx, tx, ch.claims.Namespace, ch.id.Name, c.config.Now())
 	}
 	if stored && !ch.file.IsWritten {
 		c.cacheWritten(ctx, ch.next, ch.file.Content)

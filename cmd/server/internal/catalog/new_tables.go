@@ -9,7 +9,6 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/internal/catalog/claims"
 	"github.com/onceberg/onceberg/cmd/server/internal/catalog/database"
 	"github.com/onceberg/onceberg/cmd/server/internal/catalog/entry"
-	"github.com/onceberg/onceberg/cmd/server/internal/catalog/staged"
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/internal/metadata/tables"
 	"github.com/onceberg/onceberg/runtime"
@@ -114,7 +113,7 @@ func (c *Catalog) stageTable(ctx context.Context, tx *database.Tx, p *claims.Pla
 			return err
 		}
 	}
-	return staged.Add(ctx, tx, p.Namespace, p.ID.Name, c.config.Now())
+	return Add(ctx, tx, p.Namespace, p.ID.Name, c.config.Now())
 }
 
 func (c *Catalog) claimStagedDirs(ctx context.Context, tx *database.Tx, p *claims.Plan) error {

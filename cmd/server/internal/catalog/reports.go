@@ -6,7 +6,6 @@ import (
 	"net/http"
 
 	"github.com/onceberg/onceberg/cmd/server/internal/catalog/database"
-	"github.com/onceberg/onceberg/cmd/server/internal/catalog/staged"
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/runtime"
 )
@@ -33,7 +32,7 @@ func (c *Catalog) checkReportedTable(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	isStaged, err := staged.Exists(ctx, c.config.DB, n, id.Name, c.config.Now())
+	isStaged, err := Exists(ctx, c.config.DB, n, id.Name, c.config.Now())
 	if isStaged || err != nil {
 		return responseError(err)
 	}

@@ -1,6 +1,4 @@
-// Package staged tracks the names of tables that are staged but not yet committed. It doesn't
-// reserve those names.
-package staged
+package catalog
 
 import (
 	"context"
@@ -14,6 +12,9 @@ import (
 
 	"github.com/onceberg/onceberg/cmd/server/internal/catalog/database"
 )
+
+// This file tracks the names of tables that are staged but not yet committed. It doesn't reserve
+// those names.
 
 const (
 	// stagedLifetime is how long a name is kept. After that, the job that staged the table has
