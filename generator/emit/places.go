@@ -9,7 +9,6 @@ import (
 	"github.com/oapi-codegen/oapi-codegen/v2/pkg/codegen"
 
 	"github.com/onceberg/onceberg/generator/document"
-	"github.com/onceberg/onceberg/generator/internal/origin"
 	"github.com/onceberg/onceberg/generator/oapi"
 )
 
@@ -24,14 +23,14 @@ type places struct {
 func findPlaces(original, repaired *document.Document, converted *openapi3.T) *places {
 	p := &places{components: map[string]string{}, inline: map[*openapi3.Schema]string{}}
 	originals := original.Root.At("components", "schemas")
-	oldNames := map[origin.Position]string{}
+	oldNames := map[document.Position]string{}
 	for name, schema := range originals.Members() {
-		oldNames[origin.Of(schema)] = name
+		oldNames[document.Of(schema)] = name
 	}
 	homes := findHomes(repaired)
 	for name, schema := range repaired.Root.At("components", "schemas").Members() {
 		var place string
-		switch oldName := oldNames[origin.Of(schema)]; {
+		switch oldName := oldNames[document.Of(schema)]; {
 		case originals.Has(name):
 			place = "the " + name + " schema"
 		case oldName != "" && strings.HasPrefix(name, oldName+"Base"):
@@ -69,7 +68,7 @@ func findHomes(d *document.Document) map[string]document.Pointer {
 	homes := map[string]document.Pointer{}
 	d.WalkSchemas(func(at document.Pointer, n *document.Node) {
 		ref, isRef := n.Ref()
-		if isRef && (homes[ref.Last()] == "" || origin.Of(n) == origin.Of(d.Lookup(ref))) {
+		if isRef && (homes[ref.Last()] == "" || document.Of(n) == document.Of(d.Lookup(ref))) {
 			homes[ref.Last()] = at
 		}
 	})

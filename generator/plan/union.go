@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/generator/document"
-	"github.com/onceberg/onceberg/generator/internal/origin"
 	"github.com/onceberg/onceberg/generator/internal/tags"
 )
 
@@ -18,17 +17,17 @@ type Variant struct {
 }
 
 // schemaIndex looks up a spec's schemas by source position.
-type schemaIndex map[origin.Position][]schemaAt
+type schemaIndex map[document.Position][]schemaAt
 
 func newSchemaIndex(d *document.Document) schemaIndex {
 	index := schemaIndex{}
 	d.WalkSchemas(func(at document.Pointer, n *document.Node) {
 		if n.Line > 0 {
-			index[origin.Of(n)] = append(index[origin.Of(n)], schemaAt{n, at})
+			index[document.Of(n)] = append(index[document.Of(n)], schemaAt{n, at})
 		}
 		// Merging an allOf moves an inline member's discriminator to the enclosing schema.
 		if d := n.Get("discriminator"); d != nil && d.Line > 0 {
-			index[origin.Of(d)] = append(index[origin.Of(d)], schemaAt{n, at})
+			index[document.Of(d)] = append(index[document.Of(d)], schemaAt{n, at})
 		}
 	})
 	return index
@@ -37,10 +36,10 @@ func newSchemaIndex(d *document.Document) schemaIndex {
 // originalOf maps a pointer in the repaired spec to the corresponding one in the original.
 func (b *shapeBuilder) originalOf(at document.Pointer) (document.Pointer, bool) {
 	at, n := b.repaired.doc.ResolveAt(at)
-	if n == nil || len(b.originals[origin.Of(n)]) == 0 {
+	if n == nil || len(b.originals[document.Of(n)]) == 0 {
 		return "", false
 	}
-	found := b.originals[origin.Of(n)] // several if YAML aliases copied the schema
+	found := b.originals[document.Of(n)] // several if YAML aliases copied the schema
 	return found[max(0, slices.IndexFunc(found, func(s schemaAt) bool { return s.at == at }))].at, true
 }
 
@@ -64,9 +63,9 @@ func declaredDiscriminator(s schemaAt) (union, bool) {
 // repairedDiscriminator returns the union for an original schema that has a discriminator after the
 // repairs, so that its shape has the same variants as its Go type.
 func (b *shapeBuilder) repairedDiscriminator(s schemaAt) (union, bool) {
-	candidates := b.repairs[origin.Of(s.Node)]
+	candidates := b.repairs[document.Of(s.Node)]
 	if d := s.Get("discriminator"); len(candidates) == 0 && d != nil {
-		candidates = b.repairs[origin.Of(d)]
+		candidates = b.repairs[document.Of(d)]
 	}
 	for _, repaired := range candidates {
 		u, ok := declaredDiscriminator(repaired)

@@ -7,7 +7,6 @@ import (
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/internal/collision"
 	"github.com/onceberg/onceberg/generator/internal/extension"
-	"github.com/onceberg/onceberg/generator/internal/origin"
 	"github.com/onceberg/onceberg/generator/internal/spelling"
 	"github.com/onceberg/onceberg/generator/oapi"
 )
@@ -18,7 +17,7 @@ func (r *repairer) recordConstantNames(enum *document.Node) {
 	names := enum.Get("x-go-name")
 	for _, value := range spelling.ListedValues(enum) {
 		if name := names.Get(value.Text); collision.StatedName(name) != "" {
-			r.goNames[origin.Of(value)] = name
+			r.goNames[document.Of(value)] = name
 			r.markHandled(names)
 		}
 	}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/internal/collision"
-	"github.com/onceberg/onceberg/generator/internal/origin"
 	"github.com/onceberg/onceberg/generator/oapi"
 )
 
@@ -84,7 +83,7 @@ func (r *repairer) assignGoNames(fields []field, reserved []string) (claims []co
 		usesGoName := r.useGoNames || needsRename
 		if name := r.goNameOf(f.node); name != "" && usesGoName {
 			wanted[i] = name
-			r.markHandled(r.goNames[origin.Of(f.node)])
+			r.markHandled(r.goNames[document.Of(f.node)])
 		} else if !token.IsExported(wanted[i]) {
 			wanted[i] = "Field" + wanted[i]
 		}

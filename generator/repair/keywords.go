@@ -6,7 +6,6 @@ import (
 
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/internal/extension"
-	"github.com/onceberg/onceberg/generator/internal/origin"
 	"github.com/onceberg/onceberg/generator/internal/spelling"
 )
 
@@ -14,10 +13,10 @@ import (
 // boolean schemas with empty ones.
 func (r *repairer) removeExtensions() {
 	namesConstants := r.Root.Get(extension.MoreGoNames).True()
-	r.goNames = map[origin.Position]*document.Node{}
+	r.goNames = map[document.Position]*document.Node{}
 	r.WalkStructure(func(p document.Pointer, n *document.Node) {
 		if name := n.Get("x-go-name"); name.Str() != "" {
-			r.goNames[origin.Of(n)] = name
+			r.goNames[document.Of(n)] = name
 		}
 		if namesConstants {
 			r.recordConstantNames(n)

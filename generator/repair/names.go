@@ -9,7 +9,6 @@ import (
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/internal/collision"
 	"github.com/onceberg/onceberg/generator/internal/extension"
-	"github.com/onceberg/onceberg/generator/internal/origin"
 	"github.com/onceberg/onceberg/generator/oapi"
 )
 
@@ -100,22 +99,22 @@ func (r *repairer) renameConflictingSchemas() {
 func (r *repairer) applySchemaGoNames() {
 	renamer := schemaRenamer{repairer: r}
 	// A base schema shares its position with the schema split off from it.
-	done := map[origin.Position]bool{}
+	done := map[document.Position]bool{}
 	for _, schema := range r.listSchemas() {
 		name := r.goNameOf(schema.Value)
 		hasOtherName := name != "" && name != schema.Name
-		if r.useGoNames && hasOtherName && !done[origin.Of(schema.Value)] {
+		if r.useGoNames && hasOtherName && !done[document.Of(schema.Value)] {
 			name = uniqueName(name, r.schemas().Has)
 			r.report("name", document.SchemaPointer(schema.Name), "its Go name is %s, as set by x-go-name", name)
 			renamer.rename(schema.Name, name)
 		}
-		done[origin.Of(schema.Value)] = true
+		done[document.Of(schema.Value)] = true
 	}
 }
 
 // goNameOf returns the x-go-name of a schema or a parameter as an exported name, or "".
 func (r *repairer) goNameOf(n *document.Node) string {
-	return collision.StatedName(r.goNames[origin.Of(n)])
+	return collision.StatedName(r.goNames[document.Of(n)])
 }
 
 // operationGoNames returns the Go names that oapi-codegen and the templates declare for operations.
