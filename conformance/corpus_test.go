@@ -37,5 +37,5 @@ func TestCorpusLinks(t *testing.T) {
 		lines = append(lines, fmt.Sprintf("%s=%d\n", parts[1], 1+strings.Count(spec[:place[0]], "\n")))
 	}
 	slices.Sort(lines)
-	compareGolden(t, "../internal/runner/lines.txt", []byte(strings.Join(slices.Compact(lines), "")))
+	compareGolden(t, "../internal/runner/spec_lines.txt", []byte(strings.Join(slices.Compact(lines), "")))
 }

@@ -181,14 +181,14 @@ func (n *Node) errorf(format string, args ...any) *Error {
 // the node.
 func (n *Node) Source() string { return cmp.Or(n.overlay, n.File) }
 
-// Position is a source position. A node shares it with its copies, even after a repair moves them.
-type Position struct {
+// Origin is a source position. A node shares it with its copies, even after a repair moves them.
+type Origin struct {
 	file         string
 	line, column int
 }
 
-// Of returns the position of a node.
-func Of(n *Node) Position { return Position{n.Source(), n.Line, n.Column} }
+// Origin returns the source position that identifies the node.
+func (n *Node) Origin() Origin { return Origin{n.Source(), n.Line, n.Column} }
 
 // SetPosition copies the file, line and column from other.
 func (n *Node) SetPosition(other *Node) {

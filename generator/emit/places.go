@@ -23,14 +23,14 @@ type places struct {
 func findPlaces(original, repaired *document.Document, converted *openapi3.T) *places {
 	p := &places{components: map[string]string{}, inline: map[*openapi3.Schema]string{}}
 	originals := original.Root.At("components", "schemas")
-	oldNames := map[document.Position]string{}
+	oldNames := map[document.Origin]string{}
 	for name, schema := range originals.Members() {
-		oldNames[document.Of(schema)] = name
+		oldNames[schema.Origin()] = name
 	}
 	homes := findHomes(repaired)
 	for name, schema := range repaired.Root.At("components", "schemas").Members() {
 		var place string
-		switch oldName := oldNames[document.Of(schema)]; {
+		switch oldName := oldNames[schema.Origin()]; {
 		case originals.Has(name):
 			place = "the " + name + " schema"
 		case oldName != "" && strings.HasPrefix(name, oldName+"Base"):
@@ -68,7 +68,7 @@ func findHomes(d *document.Document) map[string]document.Pointer {
 	homes := map[string]document.Pointer{}
 	d.WalkSchemas(func(at document.Pointer, n *document.Node) {
 		ref, isRef := n.Ref()
-		if isRef && (homes[ref.Last()] == "" || document.Of(n) == document.Of(d.Lookup(ref))) {
+		if isRef && (homes[ref.Last()] == "" || n.Origin() == d.Lookup(ref).Origin()) {
 			homes[ref.Last()] = at
 		}
 	})

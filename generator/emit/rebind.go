@@ -40,7 +40,7 @@ func CheckRebinding(dir string, files []File, keepsHeader bool) error {
 	before := meanings{byName: map[string]meaning{}, operationIDs: map[string]string{}}
 	after := meanings{byName: map[string]meaning{}, operationIDs: map[string]string{}}
 	for _, f := range files {
-		if text, err := os.ReadFile(filepath.Join(dir, f.Name)); err == nil && IsGenerated(text) && string(text) != string(f.Text) {
+		if text, err := os.ReadFile(filepath.Join(dir, f.Name)); err == nil && isGenerated(text) && string(text) != string(f.Text) {
 			before.addFile(text)
 			after.addFile(f.Text)
 		}

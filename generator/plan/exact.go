@@ -92,7 +92,7 @@ func (e *exactBuilder) overlaps(unions map[document.Pointer][][]Variant) map[doc
 // originalVariant is like originalOf, but prefers a $ref to its target, because it may have sibling
 // constraints.
 func (e *exactBuilder) originalVariant(at document.Pointer) (document.Pointer, bool) {
-	if found := e.originals[document.Of(e.repaired.doc.Lookup(at))]; len(found) > 0 {
+	if found := e.originals[e.repaired.doc.Lookup(at).Origin()]; len(found) > 0 {
 		return found[0].at, true
 	}
 	return e.originalOf(at)

@@ -17,17 +17,17 @@ type Variant struct {
 }
 
 // schemaIndex looks up a spec's schemas by source position.
-type schemaIndex map[document.Position][]schemaAt
+type schemaIndex map[document.Origin][]schemaAt
 
 func newSchemaIndex(d *document.Document) schemaIndex {
 	index := schemaIndex{}
 	d.WalkSchemas(func(at document.Pointer, n *document.Node) {
 		if n.Line > 0 {
-			index[document.Of(n)] = append(index[document.Of(n)], schemaAt{n, at})
+			index[n.Origin()] = append(index[n.Origin()], schemaAt{n, at})
 		}
 		// Merging an allOf moves an inline member's discriminator to the enclosing schema.
 		if d := n.Get("discriminator"); d != nil && d.Line > 0 {
-			index[document.Of(d)] = append(index[document.Of(d)], schemaAt{n, at})
+			index[d.Origin()] = append(index[d.Origin()], schemaAt{n, at})
 		}
 	})
 	return index
@@ -36,10 +36,10 @@ func newSchemaIndex(d *document.Document) schemaIndex {
 // originalOf maps a pointer in the repaired spec to the corresponding one in the original.
 func (b *shapeBuilder) originalOf(at document.Pointer) (document.Pointer, bool) {
 	at, n := b.repaired.doc.ResolveAt(at)
-	if n == nil || len(b.originals[document.Of(n)]) == 0 {
+	if n == nil || len(b.originals[n.Origin()]) == 0 {
 		return "", false
 	}
-	found := b.originals[document.Of(n)] // several if YAML aliases copied the schema
+	found := b.originals[n.Origin()] // several if YAML aliases copied the schema
 	return found[max(0, slices.IndexFunc(found, func(s schemaAt) bool { return s.at == at }))].at, true
 }
 
@@ -63,9 +63,9 @@ func declaredDiscriminator(s schemaAt) (union, bool) {
 // repairedDiscriminator returns the union for an original schema that has a discriminator after the
 // repairs, so that its shape has the same variants as its Go type.
 func (b *shapeBuilder) repairedDiscriminator(s schemaAt) (union, bool) {
-	candidates := b.repairs[document.Of(s.Node)]
+	candidates := b.repairs[s.Node.Origin()]
 	if d := s.Get("discriminator"); len(candidates) == 0 && d != nil {
-		candidates = b.repairs[document.Of(d)]
+		candidates = b.repairs[d.Origin()]
 	}
 	for _, repaired := range candidates {
 		u, ok := declaredDiscriminator(repaired)

@@ -17,7 +17,7 @@ func (r *repairer) recordConstantNames(enum *document.Node) {
 	names := enum.Get("x-go-name")
 	for _, value := range spelling.ListedValues(enum) {
 		if name := names.Get(value.Text); collision.StatedName(name) != "" {
-			r.goNames[document.Of(value)] = name
+			r.goNames[value.Origin()] = name
 			r.markHandled(names)
 		}
 	}

@@ -83,7 +83,7 @@ func (r *repairer) assignGoNames(fields []field, reserved []string) (claims []co
 		usesGoName := r.useGoNames || needsRename
 		if name := r.goNameOf(f.node); name != "" && usesGoName {
 			wanted[i] = name
-			r.markHandled(r.goNames[document.Of(f.node)])
+			r.markHandled(r.goNames[f.node.Origin()])
 		} else if !token.IsExported(wanted[i]) {
 			wanted[i] = "Field" + wanted[i]
 		}

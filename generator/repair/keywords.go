@@ -13,10 +13,10 @@ import (
 // boolean schemas with empty ones.
 func (r *repairer) removeExtensions() {
 	namesConstants := r.Root.Get(extension.MoreGoNames).True()
-	r.goNames = map[document.Position]*document.Node{}
+	r.goNames = map[document.Origin]*document.Node{}
 	r.WalkStructure(func(p document.Pointer, n *document.Node) {
 		if name := n.Get("x-go-name"); name.Str() != "" {
-			r.goNames[document.Of(n)] = name
+			r.goNames[n.Origin()] = name
 		}
 		if namesConstants {
 			r.recordConstantNames(n)

@@ -15,17 +15,17 @@ import (
 type tagMapper struct {
 	*repairer
 	original  *document.Document // has the constants that the repairs remove
-	originals map[document.Position]*document.Node
+	originals map[document.Origin]*document.Node
 	done      map[*document.Node]bool
 }
 
 // completeTags runs a tagMapper. It must run after the repairs that read mappings, or it would
 // change the Go types they produce.
 func (r *repairer) completeTags(original *document.Document) {
-	m := tagMapper{r, original, map[document.Position]*document.Node{}, map[*document.Node]bool{}}
+	m := tagMapper{r, original, map[document.Origin]*document.Node{}, map[*document.Node]bool{}}
 	original.WalkSchemas(func(_ document.Pointer, n *document.Node) {
 		if n.Line > 0 {
-			m.originals[document.Of(n)] = n
+			m.originals[n.Origin()] = n
 		}
 	})
 	isInRequest := findUsedSchemas(r.Document, isOutsideRequests)
@@ -47,7 +47,7 @@ func (r *repairer) completeTags(original *document.Document) {
 
 // tagOf describes a property of a repaired schema.
 func (m tagMapper) tagOf(n *document.Node, property string) tags.Tag {
-	if original := m.originals[document.Of(n)]; original != nil {
+	if original := m.originals[n.Origin()]; original != nil {
 		return tags.Of(m.original, original, property)
 	}
 	return tags.Of(m.Document, n, property)
@@ -149,8 +149,8 @@ func (v literalVariant) freeLiterals(mapping *document.Node, all []literalVarian
 // each union that ignores a parent's mapping.
 func (r *repairer) warnAboutUnmappedVariants() {
 	WalkTyped(r.Document, func(p document.Pointer, union *document.Node) {
-		if own := union.Get("discriminator"); own != nil && r.ignoredMappings[document.Of(own)] != "" {
-			r.warn(document.Warning{Pointer: p, Problem: r.ignoredMappings[document.Of(own)]})
+		if own := union.Get("discriminator"); own != nil && r.ignoredMappings[own.Origin()] != "" {
+			r.warn(document.Warning{Pointer: p, Problem: r.ignoredMappings[own.Origin()]})
 		}
 		if !union.Has(extension.Literals) {
 			return
@@ -158,7 +158,7 @@ func (r *repairer) warnAboutUnmappedVariants() {
 		property := union.At("discriminator", "propertyName").Str()
 		for _, variant := range variants(union) {
 			at, _ := variant.Ref()
-			isBase := document.Of(r.Resolve(variant)) == document.Of(union)
+			isBase := r.Resolve(variant).Origin() == union.Origin()
 			isString := slices.Contains(tags.Of(r.Document, variant, property).Types, "string")
 			values := literalVariant{at: at}.mappedLiterals(union.At("discriminator", "mapping"))
 			if len(values) == 0 && !isBase && !isString {

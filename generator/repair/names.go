@@ -99,22 +99,22 @@ func (r *repairer) renameConflictingSchemas() {
 func (r *repairer) applySchemaGoNames() {
 	renamer := schemaRenamer{repairer: r}
 	// A base schema shares its position with the schema split off from it.
-	done := map[document.Position]bool{}
+	done := map[document.Origin]bool{}
 	for _, schema := range r.listSchemas() {
 		name := r.goNameOf(schema.Value)
 		hasOtherName := name != "" && name != schema.Name
-		if r.useGoNames && hasOtherName && !done[document.Of(schema.Value)] {
+		if r.useGoNames && hasOtherName && !done[schema.Value.Origin()] {
 			name = uniqueName(name, r.schemas().Has)
 			r.report("name", document.SchemaPointer(schema.Name), "its Go name is %s, as set by x-go-name", name)
 			renamer.rename(schema.Name, name)
 		}
-		done[document.Of(schema.Value)] = true
+		done[schema.Value.Origin()] = true
 	}
 }
 
 // goNameOf returns the x-go-name of a schema or a parameter as an exported name, or "".
 func (r *repairer) goNameOf(n *document.Node) string {
-	return collision.StatedName(r.goNames[document.Of(n)])
+	return collision.StatedName(r.goNames[n.Origin()])
 }
 
 // operationGoNames returns the Go names that oapi-codegen and the templates declare for operations.

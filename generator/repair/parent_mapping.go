@@ -25,7 +25,7 @@ func (m tagMapper) inheritValues(union, variant *document.Node) {
 	}
 
 	schema := m.original.Lookup(at)
-	schemas := m.withParents(schema, m.originals[document.Of(union)])
+	schemas := m.withParents(schema, m.originals[union.Origin()])
 	parents := m.withParents(slices.Concat(schemas, variants(schema))...)
 	values, others := m.parentValues(union, variant, parents)
 	values = slices.DeleteFunc(values, func(value string) bool {
@@ -40,7 +40,7 @@ func (m tagMapper) inheritValues(union, variant *document.Node) {
 
 	isLiteral := union.Has(extension.Literals)
 	if !isLiteral && m.allowsValue(parents, property, at.Last()) {
-		m.ignoredMappings[document.Of(discriminator)] = fmt.Sprintf("the discriminator %s doesn't repeat the parent schema's mapping, "+
+		m.ignoredMappings[discriminator.Origin()] = fmt.Sprintf("the discriminator %s doesn't repeat the parent schema's mapping, "+
 			"so handlers expect schema names such as %q and reject %q; add the values that clients send to this discriminator's mapping",
 			property, at.Last(), values[0])
 		return
@@ -66,7 +66,7 @@ func (m tagMapper) inheritValues(union, variant *document.Node) {
 // copies the variant's $ref.
 func inferredEntries(mapping, variant *document.Node) []document.Field {
 	return slices.DeleteFunc(slices.Clone(mapping.Fields), func(entry document.Field) bool {
-		return !variant.Has("$ref") || entry.Value.Line == 0 || document.Of(entry.Value) != document.Of(variant.Get("$ref"))
+		return !variant.Has("$ref") || entry.Value.Line == 0 || entry.Value.Origin() != variant.Get("$ref").Origin()
 	})
 }
 
@@ -91,7 +91,7 @@ func (m tagMapper) parentValues(union, variant *document.Node, parents []*docume
 	schema := m.original.Resolve(variant)
 	for _, parent := range parents {
 		discriminator := parent.Get("discriminator")
-		if discriminator.Get("propertyName").Str() != own.Get("propertyName").Str() || document.Of(discriminator) == document.Of(own) {
+		if discriminator.Get("propertyName").Str() != own.Get("propertyName").Str() || discriminator.Origin() == own.Origin() {
 			continue
 		}
 		for value, name := range discriminator.Get("mapping").Members() {

@@ -36,20 +36,20 @@ type Result struct {
 	// Warnings lists Go name collisions and union variants that no discriminator value selects.
 	Warnings []document.Warning
 
-	handledGoNames map[document.Position]bool
+	handledGoNames map[document.Origin]bool
 }
 
 // HandledGoName reports whether the x-go-name of a property, parameter, enum or operation was
 // applied or reported as taken. The value node may come from any copy of the unrepaired spec.
-func (r Result) HandledGoName(value *document.Node) bool { return r.handledGoNames[document.Of(value)] }
+func (r Result) HandledGoName(value *document.Node) bool { return r.handledGoNames[value.Origin()] }
 
 // Run repairs a spec in place and returns the changes. The spec must have passed
 // [document.Document.Check]. Run fails only if the options are invalid, such as by naming a
 // schema or property that doesn't exist.
 func Run(d *document.Document, opts Options) (Result, error) {
 	r := &repairer{Document: d, repairs: []Repair{}, useGoNames: opts.GoNames}
-	r.handledGoNames = map[document.Position]bool{}
-	r.ignoredMappings = map[document.Position]string{}
+	r.handledGoNames = map[document.Origin]bool{}
+	r.ignoredMappings = map[document.Origin]string{}
 	r.rawScalars = map[*document.Node]bool{}
 
 	original := d.Clone()
@@ -105,12 +105,12 @@ type repairer struct {
 	err      error // the first error
 
 	useGoNames     bool
-	goNames        map[document.Position]*document.Node // x-go-name of schemas, parameters and enum values
-	handledGoNames map[document.Position]bool           // see Result.HandledGoName
+	goNames        map[document.Origin]*document.Node // x-go-name of schemas, parameters and enum values
+	handledGoNames map[document.Origin]bool           // see Result.HandledGoName
 	constants      []collision.Claim
 
-	ignoredMappings map[document.Position]string // warnings by discriminator, held until pointers are final
-	rawScalars      map[*document.Node]bool      // numbers and booleans that fell back to raw JSON
+	ignoredMappings map[document.Origin]string // warnings by discriminator, held until pointers are final
+	rawScalars      map[*document.Node]bool    // numbers and booleans that fell back to raw JSON
 }
 
 // report records a repair. name is the kind of repair, as in Repair.
@@ -121,7 +121,7 @@ func (r *repairer) report(name string, p document.Pointer, format string, args .
 func (r *repairer) warn(warnings ...document.Warning) { r.warnings = append(r.warnings, warnings...) }
 
 // markHandled records an x-go-name value so that the generator doesn't report it as ignored.
-func (r *repairer) markHandled(goName *document.Node) { r.handledGoNames[document.Of(goName)] = true }
+func (r *repairer) markHandled(goName *document.Node) { r.handledGoNames[goName.Origin()] = true }
 
 func (r *repairer) schemas() *document.Node { return r.Root.At("components", "schemas") }
 

@@ -5,21 +5,21 @@ import (
 	"strings"
 )
 
-// RESTSpec is the revision of the REST spec that the cases follow.
-const RESTSpec = "https://github.com/apache/iceberg/blob/ce1ce419f9/open-api/rest-catalog-open-api.yaml"
+// restSpec is the revision of the REST spec that the cases follow.
+const restSpec = "https://github.com/apache/iceberg/blob/ce1ce419f9/open-api/rest-catalog-open-api.yaml"
 
-// lines maps each cited part of RESTSpec to its line number, as in "operation loadTable=1000".
+// specLines maps each cited part of restSpec to its line number, as in "operation loadTable=1000".
 // TestCorpusLinks in package conformance checks the file, and regenerates it with -update.
 //
-//go:embed lines.txt
-var lines string
+//go:embed spec_lines.txt
+var specLines string
 
-// searchableLines starts with a newline, so that every entry is preceded by one.
-var searchableLines = "\n" + lines
+// searchableSpecLines starts with a newline, so that every entry is preceded by one.
+var searchableSpecLines = "\n" + specLines
 
-// URL returns the link for a source such as "rest-catalog-open-api.yaml, schema PageToken", or ""
-// if the document is unknown.
-func URL(source string) string {
+// sourceURL returns the link for a source such as "rest-catalog-open-api.yaml, schema PageToken",
+// or "" if the document is unknown.
+func sourceURL(source string) string {
 	document, part, _ := strings.Cut(source, ", ")
 	part, _, _ = strings.Cut(part, ", ")
 	anchor := "#" + strings.ReplaceAll(strings.ToLower(part), " ", "-")
@@ -33,9 +33,9 @@ func URL(source string) string {
 	case document != "rest-catalog-open-api.yaml":
 		return ""
 	}
-	if _, rest, found := strings.Cut(searchableLines, "\n"+part+"="); found {
+	if _, rest, found := strings.Cut(searchableSpecLines, "\n"+part+"="); found {
 		number, _, _ := strings.Cut(rest, "\n")
-		return RESTSpec + "#L" + strings.TrimSpace(number)
+		return restSpec + "#L" + strings.TrimSpace(number)
 	}
-	return RESTSpec
+	return restSpec
 }

@@ -44,7 +44,7 @@ type Description struct {
 }
 
 // Link returns the URL of the source, or "".
-func (d Description) Link() string { return URL(d.Source) }
+func (d Description) Link() string { return sourceURL(d.Source) }
 
 // Case is a runnable case for one operation.
 type Case struct {

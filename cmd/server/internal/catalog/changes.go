@@ -149,7 +149,7 @@ func (c *Catalog) storeChange(ctx context.Context, tx *database.Tx, ch change, i
 		err = c.claims.Store(ctx, tx, ch.claims, ch.next)
 	}
 	if stored && err == nil && ch.endsStaging {
-		err = Remove(ctx, tx, ch.claims.Namespace, ch.id.Name, c.config.Now())
+		err = removeStaged(ctx, tx, ch.claims.Namespace, ch.id.Name, c.config.Now())
 	}
 	if stored && !ch.file.IsWritten {
 		c.cacheWritten(ctx, ch.next, ch.file.Content)

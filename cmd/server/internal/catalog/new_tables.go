@@ -113,7 +113,7 @@ func (c *Catalog) stageTable(ctx context.Context, tx *database.Tx, p *claims.Pla
 			return err
 		}
 	}
-	return Add(ctx, tx, p.Namespace, p.ID.Name, c.config.Now())
+	return addStaged(ctx, tx, p.Namespace, p.ID.Name, c.config.Now())
 }
 
 func (c *Catalog) claimStagedDirs(ctx context.Context, tx *database.Tx, p *claims.Plan) error {

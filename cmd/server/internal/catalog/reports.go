@@ -32,7 +32,7 @@ func (c *Catalog) checkReportedTable(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	isStaged, err := Exists(ctx, c.config.DB, n, id.Name, c.config.Now())
+	isStaged, err := stagedExists(ctx, c.config.DB, n, id.Name, c.config.Now())
 	if isStaged || err != nil {
 		return responseError(err)
 	}

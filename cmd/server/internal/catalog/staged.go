@@ -39,8 +39,8 @@ func stagedHash(n *database.Namespace, name string) string {
 	return fmt.Sprintf("%x", sha256.Sum256([]byte(n.ID+"/"+name)))
 }
 
-// Add stores the name of a staged table. It also removes expired names.
-func Add(ctx context.Context, tx *database.Tx, n *database.Namespace, name string, now time.Time) error {
+// addStaged stores the name of a staged table. It also removes expired names.
+func addStaged(ctx context.Context, tx *database.Tx, n *database.Namespace, name string, now time.Time) error {
 	db, err := tx.Begin()
 	if err != nil {
 		return err
@@ -52,13 +52,13 @@ func Add(ctx context.Context, tx *database.Tx, n *database.Namespace, name strin
 	return removeStagedWhere(ctx, tx, "expires_at <= ?", now.UnixMilli())
 }
 
-// Remove removes the name of a table that the transaction creates.
-func Remove(ctx context.Context, tx *database.Tx, n *database.Namespace, name string, now time.Time) error {
+// removeStaged removes the name of a table that the transaction creates.
+func removeStaged(ctx context.Context, tx *database.Tx, n *database.Namespace, name string, now time.Time) error {
 	return removeStagedWhere(ctx, tx, stagedIsCurrent, stagedHash(n, name), now.UnixMilli())
 }
 
-// Exists reports whether the named table is staged.
-func Exists(ctx context.Context, db bun.IDB, n *database.Namespace, name string, now time.Time) (bool, error) {
+// stagedExists reports whether the named table is staged.
+func stagedExists(ctx context.Context, db bun.IDB, n *database.Namespace, name string, now time.Time) (bool, error) {
 	exists, err := db.NewSelect().Model((*stagedName)(nil)).Where(stagedIsCurrent, stagedHash(n, name), now.UnixMilli()).Exists(ctx)
 	if err != nil {
 		return false, fmt.Errorf("look for staged table: %w: %w", database.ErrUnreachable, err)
