@@ -5,7 +5,7 @@
 //	server.tmpl         server.gen.go: API and its input types
 //	handlers.tmpl       handlers.gen.go: one handler per operation
 //	operations.tmpl     operations.gen.go: the guard's operations table, and the routes
-//	shapes.tmpl         shapes.gen.go: validation rules for bodies and parameters
+//	shapes.tmpl         shapes.gen.go: the constraints on bodies and parameters
 //	table.tmpl          operations.gen.go with "router: none", which generates no other file
 //	runtime_table.tmpl  runtime/iceberg_operations.gen.go in this repository
 //

@@ -17,7 +17,7 @@ func RenderRuntimeTable(p *plan.Plan) (File, error) {
 	data := templateData{Plan: p, Options: Options{Package: "runtime"}}
 	for _, op := range p.Operations {
 		if op.KeyShape != "" || len(op.ResponseShapes) > 0 {
-			return File{}, fmt.Errorf("%s: %s has rules for its key or writeOnly properties, which package runtime cannot check",
+			return File{}, fmt.Errorf("%s: %s has constraints on its key or writeOnly properties, which package runtime cannot check",
 				RuntimeTableFile, op.ID)
 		}
 		data.Operations = append(data.Operations, operation{Operation: op})

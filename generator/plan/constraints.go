@@ -11,8 +11,8 @@ import (
 	"github.com/onceberg/onceberg/runtime/codec/residual"
 )
 
-// Rules are the constraints that need another pass over a value. They mirror codec.Rules.
-type Rules struct {
+// Constraints holds the checks that need another pass over a value. It mirrors codec.Constraints.
+type Constraints struct {
 	Names, Others string
 	Patterns      [][2]string
 	Conditions    []Condition
@@ -21,34 +21,34 @@ type Rules struct {
 // Condition mirrors codec.Condition.
 type Condition struct{ Schema, Problem, Then, Else string }
 
-// Shapes returns the names of the shapes in the rules, which may be nil. Some may be empty.
-func (r *Rules) Shapes() (names []string) {
-	if r == nil {
+// Shapes returns the names of the shapes in the constraints, which may be nil. Some may be empty.
+func (cs *Constraints) Shapes() (names []string) {
+	if cs == nil {
 		return nil
 	}
-	for _, pattern := range r.Patterns {
+	for _, pattern := range cs.Patterns {
 		names = append(names, pattern[0], pattern[1])
 	}
-	for _, c := range r.Conditions {
+	for _, c := range cs.Conditions {
 		names = append(names, c.Then, c.Else)
 	}
-	return append(names, r.Names, r.Others)
+	return append(names, cs.Names, cs.Others)
 }
 
 // evaluatingKeywords make it depend on the value which properties or elements count as evaluated.
 var evaluatingKeywords = []string{"anyOf", "if", "dependentSchemas", "dependencies"}
 
-// ruleKeywords may become rules.
-var ruleKeywords = []string{
+// constraintKeywords may become constraints.
+var constraintKeywords = []string{
 	"not", "if", "contains", "propertyNames", "patternProperties", "dependentRequired", "dependentSchemas", "dependencies",
 	"unevaluatedProperties", "unevaluatedItems",
 }
 
-// mayHaveRules reports whether a schema has one of the ruleKeywords, or a pattern or oneOf that needs
-// a rule.
-func (f *flattener) mayHaveRules(s flatSchema) bool {
-	needsRule := func(part schemaAt) bool { return !isLinear(part.Get("pattern").Str()) || f.isExclusive(part.Node) }
-	return f.opts.Validate && (s.has(ruleKeywords...) || slices.ContainsFunc(s.parts, needsRule))
+// mayHaveConstraints reports whether a schema has one of the constraintKeywords, or a pattern or
+// oneOf that needs a constraint.
+func (f *flattener) mayHaveConstraints(s flatSchema) bool {
+	needsConstraint := func(part schemaAt) bool { return !isLinear(part.Get("pattern").Str()) || f.isExclusive(part.Node) }
+	return f.opts.Validate && (s.has(constraintKeywords...) || slices.ContainsFunc(s.parts, needsConstraint))
 }
 
 // isLinear reports whether package regexp supports a pattern.
@@ -57,10 +57,10 @@ func isLinear(source string) bool {
 	return err == nil
 }
 
-// rulesBuilder builds the rules of one schema.
-type rulesBuilder struct {
+// constraintsBuilder builds the constraints of one schema.
+type constraintsBuilder struct {
 	*shapeBuilder
-	Rules
+	Constraints
 	schema flatSchema
 }
 
@@ -75,9 +75,9 @@ type nesting struct {
 	depth, count int
 }
 
-// rules returns the rules of a schema without unions, or nil.
-func (b *shapeBuilder) rules(s flatSchema) *Rules {
-	if !b.mayHaveRules(s) {
+// constraints returns the constraints of a schema without unions, or nil.
+func (b *shapeBuilder) constraints(s flatSchema) *Constraints {
+	if !b.mayHaveConstraints(s) {
 		return nil
 	}
 	if s.outer == nil || b.outermost == nil {
@@ -87,7 +87,7 @@ func (b *shapeBuilder) rules(s flatSchema) *Rules {
 	// Leave out the variants of an either-or, so that they can share their branches.
 	outer := s.withOuter()
 	outer.parts = slices.DeleteFunc(slices.Clone(outer.parts), func(part schemaAt) bool { return !b.checksValues(part.Node, maxDepth) })
-	r := &rulesBuilder{shapeBuilder: b, schema: s}
+	r := &constraintsBuilder{shapeBuilder: b, schema: s}
 	if names := b.child(s, "propertyNames"); s.has("propertyNames") && allows(b.types(names), "string") {
 		if name := b.addShape(names); name != "=string" {
 			r.Names = name
@@ -102,14 +102,14 @@ func (b *shapeBuilder) rules(s flatSchema) *Rules {
 	if r.Conditions == nil && cmp.Or(r.Shapes()...) == "" {
 		return nil
 	}
-	return &r.Rules
+	return &r.Constraints
 }
 
-func (r *rulesBuilder) addPatterns(part schemaAt) {
+func (r *constraintsBuilder) addPatterns(part schemaAt) {
 	for source := range part.Get("patternProperties").Members() {
 		at := part.at.To("patternProperties", source)
 		names := r.addShape(synthetic(at, nil, "type", "string", "pattern", source))
-		if isEnforced := r.byName[names].Limits != nil || r.byName[names].Rules != nil; isEnforced {
+		if isEnforced := r.byName[names].Limits != nil || r.byName[names].Constraints != nil; isEnforced {
 			r.Patterns = append(r.Patterns, [2]string{names, r.addShape(r.flattenUntyped(at))})
 		} else { // there is a warning, and no property is known to be undeclared
 			r.Patterns = append(r.Patterns, [2]string{})
@@ -123,7 +123,7 @@ func synthetic(at document.Pointer, outer *flatSchema, pairs ...any) flatSchema 
 }
 
 // addAssertions adds the keywords that a value either satisfies or violates as a whole.
-func (r *rulesBuilder) addAssertions(part schemaAt) {
+func (r *constraintsBuilder) addAssertions(part schemaAt) {
 	t := r.newTranslator()
 	translate := func(at document.Pointer) *document.Node {
 		at, n := r.doc.ResolveAt(at) // messages quote the result
@@ -159,7 +159,7 @@ func (r *rulesBuilder) addAssertions(part schemaAt) {
 }
 
 // addBranches adds the subschemas that apply only to some values.
-func (r *rulesBuilder) addBranches(part schemaAt, outer *flatSchema) {
+func (r *constraintsBuilder) addBranches(part schemaAt, outer *flatSchema) {
 	shapeAt := func(path ...string) string { return r.addBranch(outer, part.at.To(path...)) }
 	if part.Has("if") {
 		t := r.newTranslator()
@@ -181,7 +181,7 @@ func (r *rulesBuilder) addBranches(part schemaAt, outer *flatSchema) {
 }
 
 // addBranch adds the shape of a branch and returns its name, or "" if it checks nothing new.
-func (r *rulesBuilder) addBranch(outer *flatSchema, at document.Pointer) string {
+func (r *constraintsBuilder) addBranch(outer *flatSchema, at document.Pointer) string {
 	r.outermost.depth++
 	defer func() { r.outermost.depth-- }()
 	if r.outermost.depth > freeDepth {
@@ -198,9 +198,9 @@ func (r *rulesBuilder) addBranch(outer *flatSchema, at document.Pointer) string 
 	return r.addShape(branch)
 }
 
-// addUnevaluated adds the rules for the properties and elements that no other keyword covers. All
-// parts count as one schema, so only the innermost such keyword has an effect.
-func (r *rulesBuilder) addUnevaluated() {
+// addUnevaluated adds the constraints for the properties and elements that no other keyword covers.
+// All parts count as one schema, so only the innermost such keyword has an effect.
+func (r *constraintsBuilder) addUnevaluated() {
 	s := r.schema
 	properties, isDynamic := r.innermost("unevaluatedProperties")
 	switch {
@@ -220,7 +220,7 @@ func (r *rulesBuilder) addUnevaluated() {
 
 // innermost returns a keyword's schema in the last part that has one, unless it allows all values.
 // isDynamic is true if that part or a later one has one of the evaluatingKeywords.
-func (r *rulesBuilder) innermost(keyword string) (found schemaAt, isDynamic bool) {
+func (r *constraintsBuilder) innermost(keyword string) (found schemaAt, isDynamic bool) {
 	for _, part := range slices.Backward(r.schema.parts) {
 		isDynamic = isDynamic || slices.ContainsFunc(evaluatingKeywords, part.Has)
 		if part.Has(keyword) && !r.allowsAll(part.Get(keyword), maxDepth) {
@@ -233,7 +233,7 @@ func (r *rulesBuilder) innermost(keyword string) (found schemaAt, isDynamic bool
 }
 
 // addOutline adds a condition that finds what is left for unevaluatedProperties or unevaluatedItems.
-func (r *rulesBuilder) addOutline(unevaluated schemaAt, problem string) {
+func (r *constraintsBuilder) addOutline(unevaluated schemaAt, problem string) {
 	t := r.newTranslator()
 	declared := document.NewObject()
 	for _, name := range r.schema.propertyNames() {
@@ -252,7 +252,7 @@ func (r *rulesBuilder) addOutline(unevaluated schemaAt, problem string) {
 var errorPrefix = regexp.MustCompile(`(?s)^.*(- at '[^']*'|residual): `)
 
 // add adds a condition with a schema that t has translated, or warns at its source if it is invalid.
-func (r *rulesBuilder) add(t *translator, schema *document.Node, source document.Pointer, c Condition) {
+func (r *constraintsBuilder) add(t *translator, schema *document.Node, source document.Pointer, c Condition) {
 	if c == (Condition{}) || r.tangled != "" {
 		return
 	}
@@ -270,10 +270,10 @@ func (r *rulesBuilder) add(t *translator, schema *document.Node, source document
 	r.Conditions = append(r.Conditions, c)
 }
 
-// warnAboutValues warns if an object that a function receives as url.Values has rules, since
+// warnAboutValues warns if an object that a function receives as url.Values has constraints, since
 // handlers check only its single properties.
 func (b *shapeBuilder) warnAboutValues(shape string, s flatSchema) {
-	if b.byName[shape].Rules != nil {
+	if b.byName[shape].Constraints != nil {
 		b.warnUnenforced(s.parts[0].at, "constraints on the whole object, because it is url.Values in Go")
 	}
 }

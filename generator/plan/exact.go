@@ -143,7 +143,7 @@ func (e *exactBuilder) reachable(names ...string) []Shape {
 			continue
 		}
 		found[s.Name] = s
-		queue = append(queue, slices.Concat([]string{s.Items, s.Values, s.NullOr}, s.AnyOf, s.Tuple, s.Rules.Shapes())...)
+		queue = append(queue, slices.Concat([]string{s.Items, s.Values, s.NullOr}, s.AnyOf, s.Tuple, s.Constraints.Shapes())...)
 		for _, member := range slices.Concat(s.Members, s.Variants) {
 			queue = append(queue, member.Shape)
 		}

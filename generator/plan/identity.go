@@ -16,9 +16,9 @@ import (
 // RequestField is a header, cookie or query parameter. It mirrors runtime.RequestField.
 type RequestField struct{ In, Name string }
 
-// setKeyRules sets each keyed operation's KeyShape. Operations in Options.Also borrow the schema
+// setKeyShapes sets each keyed operation's KeyShape. Operations in Options.Also borrow the schema
 // that the spec declares for other operations.
-func (b *builder) setKeyRules(p *Plan) {
+func (b *builder) setKeyShapes(p *Plan) {
 	if b.isIceberg { // Iceberg's spec constrains keys only in prose
 		return
 	}

@@ -163,7 +163,7 @@ func (b *builder) parameterShape(p schemaAt, goType ParameterType) string {
 	}
 	schema := b.shapes.flatten(p.at.To("schema"))
 	isRestricted := func(s flatSchema) bool {
-		return b.shapes.limits(s) != nil || s.has("oneOf", "anyOf") || b.shapes.mayHaveRules(s)
+		return b.shapes.limits(s) != nil || s.has("oneOf", "anyOf") || b.shapes.mayHaveConstraints(s)
 	}
 	hasOneType := len(schema.unions) == 0 && len(schema.declaredTypes()) == 1
 	switch {

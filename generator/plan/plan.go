@@ -130,7 +130,7 @@ func Build(original, repaired *document.Document, opts Options) (*Plan, error) {
 		return nil, err
 	}
 	b.warnAboutUnadvertisedKeys(p)
-	b.setKeyRules(p)
+	b.setKeyShapes(p)
 	b.planRoutes(p)
 	setErrorMediaTypes(p)
 	p.Warnings = b.warnings

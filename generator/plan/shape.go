@@ -44,11 +44,11 @@ type Shape struct {
 	Tagged map[string][]string
 	// EitherOr is as in codec.Shape.
 	EitherOr []Member `json:",omitempty"`
-	// Closed is true if undeclared properties are rejected. EitherOr, Closed, Limits and Rules are
-	// only set with Options.Validate.
-	Closed bool
-	Limits []Limit
-	Rules  *Rules `json:",omitempty"`
+	// Closed is true if undeclared properties are rejected. EitherOr, Closed, Limits and Constraints
+	// are only set with Options.Validate.
+	Closed      bool
+	Limits      []Limit
+	Constraints *Constraints `json:",omitempty"`
 	// WriteOnly lists the properties that a response must not contain.
 	WriteOnly []string
 	// ReadOnly is as in codec.Shape. It is only set in Plan.ExactShapes.
@@ -77,7 +77,7 @@ type shapeBuilder struct {
 
 	isExact bool // builds Plan.ExactShapes
 
-	outermost *nesting // of the schemas whose rules are being built
+	outermost *nesting // of the schemas whose constraints are being built
 	// tangled is the first schema that exceeded maxNesting. No shapes are added after that.
 	tangled document.Pointer
 }
@@ -121,7 +121,7 @@ func (b *builder) setBody(op *Operation, operationAt document.Pointer) {
 			schema.unions = slices.DeleteFunc(schema.unions, func(u union) bool { return u.discriminator == "" })
 		}
 
-		isLimitedText := mediaType == TextType && (b.shapes.limits(schema) != nil || b.shapes.mayHaveRules(schema))
+		isLimitedText := mediaType == TextType && (b.shapes.limits(schema) != nil || b.shapes.mayHaveConstraints(schema))
 		// Specs also use text/json with a string schema, or none, for a file that is passed on
 		// unchecked.
 		isDescribedJSON := media.IsUnofficialJSON(mediaType) && !allows(b.shapes.types(schema), "string")
@@ -152,7 +152,7 @@ func schemaSource(content *document.Node, mediaType string) string {
 }
 
 // shapeKeywords are the keywords that affect a shape, besides those of unions.
-var shapeKeywords = slices.Concat(numericKeywords, ruleKeywords, []string{
+var shapeKeywords = slices.Concat(numericKeywords, constraintKeywords, []string{
 	"type", "properties", "required", "items", "additionalProperties", "enum", "const", "pattern", "format", "uniqueItems",
 	"prefixItems", "$dynamicRef",
 })
@@ -223,7 +223,7 @@ func (b *shapeBuilder) addShape(schema flatSchema) string {
 	default:
 		b.setMembers(&s, schema)
 		b.setItems(&s, schema)
-		s.Rules = b.rules(schema)
+		s.Constraints = b.constraints(schema)
 	}
 	b.byName[s.Name] = s
 	return s.Name
@@ -262,7 +262,7 @@ func (b *shapeBuilder) sharedName(s Shape, schema flatSchema) string {
 		null = "?"
 	}
 	switch {
-	case len(types) != 1 || len(schema.unions) > 0 || b.mayHaveRules(schema):
+	case len(types) != 1 || len(schema.unions) > 0 || b.mayHaveConstraints(schema):
 	case !isComposite(types[0]):
 		name := null + "=" + types[0]
 		for _, limit := range s.Limits {

@@ -61,7 +61,7 @@ type linkedShape struct {
 	// plainIntegers rejects 2.0 as an integer. Iceberg's raw JSON may become table metadata, which
 	// Java couldn't read then.
 	plainIntegers bool
-	// rejectsRepeats is true if any shape has rules. Two valid objects for one property
+	// rejectsRepeats is true if any shape has constraints. Two valid objects for one property
 	// would be merged, possibly into one that violates them.
 	rejectsRepeats bool
 
@@ -70,7 +70,7 @@ type linkedShape struct {
 	patterns                []*pattern.Linear // checked last, so that maxLength bounds their cost
 	rereads                 bool              // a limit reads the content of an array or object
 	maxItems, maxProperties *maxSize
-	rules                   *linkedRules
+	constraints             *linkedConstraints
 
 	// A union with a discriminator has a tag, but no anyOf.
 	anyOf  []*linkedShape
@@ -128,17 +128,17 @@ func (s *linkedShape) propertyIndex(name []byte) int { return s.names.Index(name
 
 func (s Shapes) link() map[string]*linkedShape {
 	linked := make(map[string]*linkedShape, len(s))
-	hasRules := false
+	hasConstraints := false
 	for name, shape := range s {
 		linked[name] = new(linkedShape)
-		hasRules = hasRules || shape.Rules != nil
+		hasConstraints = hasConstraints || shape.Constraints != nil
 	}
 	for name, shape := range s {
 		*linked[name] = shape.link(linked)
 		linked[name].hasLevels = isSchemaOfLevels(name)
-		linked[name].rejectsRepeats = hasRules
-		if shape.Rules != nil {
-			linked[name].rules = shape.Rules.link(linked[name], linked)
+		linked[name].rejectsRepeats = hasConstraints
+		if shape.Constraints != nil {
+			linked[name].constraints = shape.Constraints.link(linked[name], linked)
 		}
 	}
 	for _, shape := range linked {

@@ -8,8 +8,8 @@ import (
 	"github.com/onceberg/onceberg/internal/wire/jsonread"
 )
 
-// Rules are the constraints of a Shape that need another pass over the value.
-type Rules struct {
+// Constraints holds the checks of a Shape that need another pass over the value.
+type Constraints struct {
 	// Names is the shape of property names.
 	Names string
 	// Patterns pairs a shape of property names with the shape of those properties' values.
@@ -19,22 +19,22 @@ type Rules struct {
 	Conditions []Condition
 	// Compile compiles the conditions. It gets the checks for string formats, and a function that
 	// tells whether the null property at a path counts as absent.
-	Compile func(schema string, formats map[string]func(string) bool, isAbsent nullRule) schemaCheck
+	Compile func(schema string, formats map[string]func(string) bool, isAbsent absenceCheck) schemaCheck
 }
 
 // Condition applies a JSON Schema to a value. If Problem is set, the value must match the schema.
 // Otherwise it must match the shape Then if it does, and Else if it doesn't.
 type Condition struct{ Schema, Problem, Then, Else string }
 
-// nullRule reports whether a null is possibly or certainly an absent property. Elements have the
-// empty name in the path.
-type nullRule = func(path []string) (possibly, certainly bool)
+// absenceCheck reports whether a null is possibly or certainly an absent property. Elements have
+// the empty name in the path.
+type absenceCheck = func(path []string) (possibly, certainly bool)
 
 // schemaCheck reports whether text matches a schema, or describes a limit that it exceeds. It adds
 // its work to the steps that the request has taken before.
 type schemaCheck = func(text []byte, requestSize, before int) (matches bool, limit string, after int)
 
-type linkedRules struct {
+type linkedConstraints struct {
 	names, others *linkedShape
 	patterns      [][2]*linkedShape
 	conditions    []linkedCondition
@@ -46,10 +46,10 @@ type linkedCondition struct {
 	then, otherwise *linkedShape // unions of one variant, because their results are cached
 }
 
-// link links the rules of s.
-func (r *Rules) link(s *linkedShape, linked map[string]*linkedShape) *linkedRules {
-	l := &linkedRules{names: linked[r.Names], others: linked[r.Others]}
-	for _, pattern := range r.Patterns {
+// link links the constraints of s.
+func (cs *Constraints) link(s *linkedShape, linked map[string]*linkedShape) *linkedConstraints {
+	l := &linkedConstraints{names: linked[cs.Names], others: linked[cs.Others]}
+	for _, pattern := range cs.Patterns {
 		l.patterns = append(l.patterns, [2]*linkedShape{linked[pattern[0]], linked[pattern[1]]})
 	}
 	branch := func(name string) *linkedShape {
@@ -58,18 +58,18 @@ func (r *Rules) link(s *linkedShape, linked map[string]*linkedShape) *linkedRule
 		}
 		return &linkedShape{anyOf: []*linkedShape{linked[name]}}
 	}
-	for _, c := range r.Conditions {
+	for _, c := range cs.Conditions {
 		isAbsent := func(path []string) (possibly, certainly bool) {
 			possibly, certainly = s.isAbsent(path)
 			return possibly && c.Problem != "", certainly // leniency could select the wrong branch
 		}
-		l.conditions = append(l.conditions, linkedCondition{r.Compile(c.Schema, formats, isAbsent), c.Problem, branch(c.Then), branch(c.Else)})
+		l.conditions = append(l.conditions, linkedCondition{cs.Compile(c.Schema, formats, isAbsent), c.Problem, branch(c.Then), branch(c.Else)})
 	}
 	return l
 }
 
-// isAbsent is the nullRule of s. An optional property is possibly absent, and certainly so if it
-// isn't nullable.
+// isAbsent is the absenceCheck of s. An optional property is possibly absent, and certainly so if
+// it isn't nullable.
 func (s *linkedShape) isAbsent(path []string) (possibly, certainly bool) {
 	s = s.notNull()
 	i := s.propertyIndex([]byte(path[0]))
@@ -85,16 +85,16 @@ func (s *linkedShape) isAbsent(path []string) (possibly, certainly bool) {
 	return isOptional, isOptional && !s.properties[i].shape.orAny().allowsNull()
 }
 
-// checkRules checks the value that the decoder has just read from offset.
-func (d *decoder) checkRules(s *linkedShape, found JSONType, offset int) *shapeError {
+// checkConstraints checks the value that the decoder has just read from offset.
+func (d *decoder) checkConstraints(s *linkedShape, found JSONType, offset int) *shapeError {
 	end := d.Reader
 	before := d.score
 	start := end
 	start.Advance(offset - end.Offset())
 	defer func() { d.Reader, d.score = end, before }()
 
-	r := s.rules
-	if found == JSONObject && (r.names != nil || r.others != nil || r.patterns != nil) {
+	cs := s.constraints
+	if found == JSONObject && (cs.names != nil || cs.others != nil || cs.patterns != nil) {
 		d.returnTo(start)
 		for more := d.Open('}'); more; more = d.More('}') {
 			if err := d.checkProperty(s); err != nil {
@@ -102,7 +102,7 @@ func (d *decoder) checkRules(s *linkedShape, found JSONType, offset int) *shapeE
 			}
 		}
 	}
-	for _, c := range r.conditions {
+	for _, c := range cs.conditions {
 		if err := d.checkCondition(c, found, start); err != nil {
 			return err
 		}
@@ -110,17 +110,17 @@ func (d *decoder) checkRules(s *linkedShape, found JSONType, offset int) *shapeE
 	return nil
 }
 
-// checkProperty reads a property and checks it against the rules of s.
+// checkProperty reads a property and checks it against the constraints of s.
 func (d *decoder) checkProperty(s *linkedShape) *shapeError {
 	atName := d.Reader
 	name := string(d.Name())
 	atValue := d.Reader
-	if err := d.checkName(s.rules.names, atName); err != nil {
+	if err := d.checkName(s.constraints.names, atName); err != nil {
 		err.problem = "has a name that " + err.problem
 		return err.within(name)
 	}
 	var shapes []*linkedShape
-	for _, pattern := range s.rules.patterns {
+	for _, pattern := range s.constraints.patterns {
 		if err := d.checkName(pattern[0], atName); err == nil {
 			shapes = append(shapes, pattern[1])
 		} else if err.isTooLarge {
@@ -128,7 +128,7 @@ func (d *decoder) checkProperty(s *linkedShape) *shapeError {
 		}
 	}
 	if shapes == nil && s.propertyIndex([]byte(name)) < 0 {
-		shapes = append(shapes, s.rules.others)
+		shapes = append(shapes, s.constraints.others)
 	}
 	if shapes == nil {
 		d.skip()
@@ -174,18 +174,18 @@ func (d *decoder) checkCondition(c linkedCondition, found JSONType, start jsonre
 	return d.checkUnionOnce(branch, found)
 }
 
-// fieldShape is like linkedShape.fieldShape for a property whose type only the rules declare.
-func (r *linkedRules) fieldShape(name string, depth int) *linkedShape {
-	if r == nil || depth == 0 {
+// fieldShape is like linkedShape.fieldShape for a property whose type only the constraints declare.
+func (cs *linkedConstraints) fieldShape(name string, depth int) *linkedShape {
+	if cs == nil || depth == 0 {
 		return nil
 	}
-	if i := slices.IndexFunc(r.patterns, func(p [2]*linkedShape) bool { return check(quote(name), p[0]) == nil }); i >= 0 {
-		return r.patterns[i][1]
+	if i := slices.IndexFunc(cs.patterns, func(p [2]*linkedShape) bool { return check(quote(name), p[0]) == nil }); i >= 0 {
+		return cs.patterns[i][1]
 	}
-	for _, c := range r.conditions {
+	for _, c := range cs.conditions {
 		if shape := cmp.Or(c.then.orAny().fieldShape(nil, name, depth), c.otherwise.orAny().fieldShape(nil, name, depth)); shape != nil {
 			return shape
 		}
 	}
-	return r.others
+	return cs.others
 }

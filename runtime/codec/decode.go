@@ -191,7 +191,7 @@ func (d *decoder) readContent(s *linkedShape, t *gotype.Type, v reflect.Value, f
 		}
 		err = setLiteral(s, t, v, value.json)
 	}
-	isUnconstrained := !s.hasLimits() && s.rules == nil
+	isUnconstrained := !s.hasLimits() && s.constraints == nil
 	if isUnconstrained || err != nil || d.Failed() {
 		return err
 	}
@@ -201,7 +201,8 @@ func (d *decoder) readContent(s *linkedShape, t *gotype.Type, v reflect.Value, f
 	return d.checkLimits(s, value, start)
 }
 
-// checkLimits applies the limits and rules to the value that the decoder has just read from offset.
+// checkLimits applies the limits and constraints to the value that the decoder has just read from
+// offset.
 func (d *decoder) checkLimits(s *linkedShape, value limitedValue, offset int) *shapeError {
 	if s.rereads || value.jsonType&(JSONArray|JSONObject) == 0 {
 		d.rereadBudget -= len(value.json)
@@ -222,10 +223,10 @@ func (d *decoder) checkLimits(s *linkedShape, value limitedValue, offset int) *s
 			return err
 		}
 	}
-	if s.rules == nil {
+	if s.constraints == nil {
 		return nil
 	}
-	return d.checkRules(s, value.jsonType, offset)
+	return d.checkConstraints(s, value.jsonType, offset)
 }
 
 // setLiteral stores a number or a boolean.

@@ -28,7 +28,7 @@ const maxPlainEnum = 8
 
 func (s Shape) plainValues() (plain plainValues) {
 	isUnion := s.AnyOf != nil || s.Variants != nil || s.Tag != ""
-	if isUnion || s.NullOr != "" || s.Rules != nil {
+	if isUnion || s.NullOr != "" || s.Constraints != nil {
 		return plain
 	}
 	plain.booleans = s.Types.allows(JSONBoolean) && len(s.Limits) == 0

@@ -52,9 +52,9 @@ type Shape struct {
 	EitherOr map[string]string
 	// Closed rejects properties that are not in Members.
 	Closed bool
-	// Limits and Rules constrain values. They apply to null only if Types is zero.
-	Limits []Limit
-	Rules  *Rules
+	// Limits and Constraints restrict values. They apply to null only if Types is zero.
+	Limits      []Limit
+	Constraints *Constraints
 	// WriteOnly lists the properties that must not appear in a response.
 	WriteOnly []string
 	// ReadOnly maps the properties that only a response must contain to the JSON of their empty

@@ -72,7 +72,7 @@ func TestCostlyValidationDoesNotConsumeKey(t *testing.T) {
 		compile := func(string, map[string]func(string) bool, func([]string) (bool, bool)) func([]byte, int, int) (bool, string, int) {
 			return func([]byte, int, int) (bool, string, int) { return true, limit, 0 }
 		}
-		checker := codec.CheckerFor(codec.Shapes{"S": {Rules: &codec.Rules{Conditions: []codec.Condition{{}}, Compile: compile}}})
+		checker := codec.CheckerFor(codec.Shapes{"S": {Constraints: &codec.Constraints{Conditions: []codec.Condition{{}}, Compile: compile}}})
 		guard := openGuard(t, filepath.Join(t.TempDir(), "keys.db"), runtime.Config{Mode: mode, Logger: slog.New(slog.DiscardHandler)})
 		table := codec.NewRouteTable([]*runtime.Operation{op})
 		table.Add(op, guard, func(w http.ResponseWriter, r *http.Request) error {

@@ -59,7 +59,7 @@ func newShapeTables(oldShapes, newShapes []plan.Shape) (old, new shapeTable) {
 
 // partsOf returns the names of the shapes that a shape contains directly. Some may be empty.
 func partsOf(s plan.Shape) []string {
-	parts := append(slices.Concat(variantsOf(s), s.Tuple, s.Rules.Shapes()), s.Items, s.Values, s.NullOr)
+	parts := append(slices.Concat(variantsOf(s), s.Tuple, s.Constraints.Shapes()), s.Items, s.Values, s.NullOr)
 	for _, member := range s.Members {
 		parts = append(parts, member.Shape)
 	}
@@ -121,11 +121,11 @@ func (c shapeComparison) compare(place, oldName, newName string) {
 	for _, limit := range new.Limits {
 		c.compareLimit(place, old.Limits, limit)
 	}
-	if reflect.DeepEqual(old.Rules, new.Rules) {
-		for _, name := range new.Rules.Shapes() {
+	if reflect.DeepEqual(old.Constraints, new.Constraints) {
+		for _, name := range new.Constraints.Shapes() {
 			c.compare(place, name, name)
 		}
-	} else if new.Rules != nil {
+	} else if new.Constraints != nil {
 		c.report(place, "has a new or changed constraint, such as not, if or a lookahead, which may reject more values")
 	}
 	if allows(old, "array") {

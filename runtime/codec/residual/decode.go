@@ -11,7 +11,7 @@ import (
 const maxValues = 500_000
 
 // decoder decodes valid JSON for the library. It leaves out the parts that no schema reads, so that
-// a rule about two properties costs little however large the others are.
+// a constraint about two properties costs little however large the others are.
 type decoder struct {
 	jsonread.Reader
 	v *validator

@@ -37,8 +37,8 @@ const maxIdle = 128
 // other way to stop.
 type exceeded string
 
-// Compile is the value of codec.Rules.Compile, which describes its parameters and result. The check
-// panics if Verify rejects the schema.
+// Compile is the value of codec.Constraints.Compile, which describes its parameters and result.
+// The check panics if Verify rejects the schema.
 func Compile(
 	schema string, formats map[string]func(string) bool, isAbsent func(path []string) (possibly, certainly bool),
 ) func(text []byte, requestSize, before int) (matches bool, limit string, after int) {

@@ -36,7 +36,9 @@ func residualShapes(schema string) codec.Shapes {
 	return codec.Shapes{
 		"List":  {Items: "V"},
 		"Union": {AnyOf: []string{"V", "V"}},
-		"V":     {Rules: &codec.Rules{Conditions: []codec.Condition{{Schema: schema, Problem: "is invalid"}}, Compile: residual.Compile}},
+		"V": {Constraints: &codec.Constraints{
+			Conditions: []codec.Condition{{Schema: schema, Problem: "is invalid"}}, Compile: residual.Compile,
+		}},
 	}
 }
 
@@ -66,8 +68,8 @@ func TestRecursiveBranchesAreCached(t *testing.T) {
 	t.Parallel()
 	shapes := codec.Shapes{
 		"Node": {
-			Members: map[string]string{"next": "Node"},
-			Rules:   &codec.Rules{Conditions: []codec.Condition{{Schema: "true", Then: "Then"}}, Compile: residual.Compile},
+			Members:     map[string]string{"next": "Node"},
+			Constraints: &codec.Constraints{Conditions: []codec.Condition{{Schema: "true", Then: "Then"}}, Compile: residual.Compile},
 		},
 		"Then": {Members: map[string]string{"next": "Node"}},
 	}
@@ -98,7 +100,7 @@ func TestResidualLimits(t *testing.T) {
 	}
 
 	request := codec.NewRequest(httptest.NewRequest("GET", "/?n=1e9999", nil), codec.CheckerFor(codec.Shapes{
-		"N": {Types: codec.JSONNumber, Rules: residualShapes(`{"not":{"minimum":1}}`)["V"].Rules},
+		"N": {Types: codec.JSONNumber, Constraints: residualShapes(`{"not":{"minimum":1}}`)["V"].Constraints},
 	}))
 	request.Query("n").Check("N").Required[string]()
 	wantError(t, "parameter", request.Err(), 413, "Query parameter n is too large or complex to validate")
