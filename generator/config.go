@@ -50,8 +50,8 @@ type Config struct {
 	// from codes such as cvv. The guard also finds undeclared ones, at any depth of a JSON response:
 	//
 	//   - signed URLs, and settings with names like s3.secret-access-key
-	//   - in other APIs, strings, form fields and "config" entries that are named like a secret, and
-	//     URLs with a password or such a parameter
+	//   - in a non-Iceberg API, strings, form fields and "config" entries that are named like a
+	//     secret, and URLs with a password or such a parameter
 	//   - in a catalog, properties like key-management-credentials, and entries of "config",
 	//     "properties" or "headers" that are named like a secret or hold such a URL
 	SecretFields []string `yaml:"secret-fields"`

@@ -116,7 +116,7 @@ func TestRules(t *testing.T) {
 			replacements: []string{"/{prefix}/namespaces", "/{prefix}/trash/namespaces", "components:\n  schemas:", "components:\n  schemas:\n    IcebergErrorResponse: {type: object}"},
 			want:         map[string]string{"removeTable": none, "dropIndex": "drop, reads loadIndex by index-uuid (derived)"},
 		},
-		"another API with the same shape": {
+		"non-Iceberg API with the same shape": {
 			replacements: []string{"/{prefix}", "", "[PREFIX, ", "[", "[PREFIX]", "[]"}, want: map[string]string{"removeTable": none, "dropIndex": none},
 		},
 		"stated": {
@@ -139,7 +139,7 @@ func TestRules(t *testing.T) {
 				t.Errorf("%s: want rule %q for %s in the report, got:\n%s", name, want, id, &text)
 			}
 			isNamed := strings.Contains(strings.Join(a.Warnings, "\n"), id+" has no rule, because ")
-			if isNamed != (want == none && !strings.HasPrefix(name, "another API")) {
+			if isNamed != (want == none && !strings.HasPrefix(name, "non-Iceberg API")) {
 				t.Errorf("%s: %s has rule %q; warned about a missing rule = %t, want %t; warnings: %q", name, id, want, isNamed, !isNamed, a.Warnings)
 			}
 		}

@@ -27,7 +27,7 @@ func (f ruleFinder) find(op Operation) (Rule, error) {
 	if standard, base, ok := iceberg.Recognize(op.Method, op.Path); ok {
 		return f.recognized(op, standard, base)
 	}
-	// In another API, the guard couldn't even tell a missing object from a missing route.
+	// In a non-Iceberg API, the guard couldn't even tell a missing object from a missing route.
 	if !f.isIceberg || !op.Mutates() {
 		return Rule{}, errors.New("it is not a catalog mutation")
 	}
@@ -52,7 +52,7 @@ func (f ruleFinder) recognized(op Operation, standard iceberg.Operation, base st
 	isOriginal := iceberg.Identify(op.ID, op.Method, op.Path).IsKnown()
 	switch {
 	case !f.isIceberg && !isOriginal:
-		return Rule{}, errors.New("it belongs to another API")
+		return Rule{}, errors.New("it belongs to a non-Iceberg API")
 	case standard.Effect == iceberg.NoChange && op.Idempotent:
 		return Rule{}, errors.New("it normally takes no key, so the effect of its handler is unknown")
 	case standard.Effect == iceberg.NoChange:

@@ -92,8 +92,9 @@ func containsFold(names []string, name string) bool {
 }
 
 // checkSecretFields returns an error if Options.SecretFields or Options.StoredFields lists a name
-// that appears in no response, since a typo could cause a secret to be stored. On another API, a stored
-// field may be undeclared, because the guard also finds secrets that the spec doesn't describe.
+// that appears in no response, since a typo could cause a secret to be stored. In a non-Iceberg API,
+// a stored field may be undeclared, because the guard also finds secrets that the spec doesn't
+// describe.
 func (b *builder) checkSecretFields() error {
 	for i, name := range slices.Concat(b.opts.SecretFields, b.opts.StoredFields) {
 		if b.index.properties[name] {

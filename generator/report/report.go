@@ -55,7 +55,7 @@ type Operation struct {
 	// ComparedHeaders are the headers and cookies that a retry must repeat.
 	ComparedHeaders []string `json:"compared_headers,omitempty"`
 
-	isOtherAPI   bool // the operation has a key and is not part of a catalog API
+	isNonIceberg bool // the operation has a key and is not part of a catalog API
 	hasPassword  bool
 	status       int // the default success status
 	invalidReads []reads.Invalid
@@ -75,7 +75,7 @@ func New(a *generator.Analysis) Report {
 			ID: op.ID, Method: op.Method, Path: op.Path, Idempotent: op.Idempotent, DeclaredAt: op.DeclaredAt,
 			FinalStatuses: op.FinalStatuses, ReleasedStatuses: op.ReleasedStatuses, StateUnknown: op.StateUnknown,
 			SecretFields: op.SecretFields(), Sealed: op.IsSealed(), ComparedHeaders: compared, Rule: ruleOf(op),
-			status: op.Status, isOtherAPI: op.KeyShape != "", hasPassword: len(op.Passwords) > 0,
+			status: op.Status, isNonIceberg: op.KeyShape != "", hasPassword: len(op.Passwords) > 0,
 			invalidReads: reads.FindInvalid(a.Repaired, a.Plan, index, op), source: a.Source(),
 		})
 	}

@@ -108,7 +108,7 @@ func (op Operation) describeAuthorization(routes *plan.Index) string {
 	base, own := iceberg.SplitBase(op.Path)
 	templates := iceberg.PathsUp(own)
 	prefix := checked
-	if op.isOtherAPI {
+	if op.isNonIceberg {
 		if op.status == http.StatusNoContent {
 			return "a 204 has no body to protect" + unchecked
 		}
@@ -134,9 +134,9 @@ func (op Operation) describeAuthorization(routes *plan.Index) string {
 	switch {
 	case skipped != "":
 		return op.describeInvalidRead() + unchecked
-	case op.isOtherAPI && op.Method == http.MethodDelete:
+	case op.isNonIceberg && op.Method == http.MethodDelete:
 		return "no GET up the path loads an object other than the deleted one" + unchecked
-	case op.isOtherAPI:
+	case op.isNonIceberg:
 		return "no GET up the path loads a single object" + unchecked
 	}
 	return "there is no generated GET up the path, so they are " + checked + "Iceberg's nearest GET, or else the list of namespaces"

@@ -35,10 +35,10 @@ func compareRules(old, new *plan.Plan) []RuleChange {
 			c.Old = describeRule(ruleOf(before))
 		}
 
-		// Other APIs' operations have no rules. A mutation with a load matters even without a key,
-		// because the also setting may add one.
-		isNewlyKeyedInOtherAPI := op.KeyShape != "" && c.Old == ""
-		needsRule := op.Idempotent && !isNewlyKeyedInOtherAPI
+		// A non-Iceberg API's operations have no rules. A mutation with a load matters even without a
+		// key, because the also setting may add one.
+		isNewlyKeyedNonIceberg := op.KeyShape != "" && c.Old == ""
+		needsRule := op.Idempotent && !isNewlyKeyedNonIceberg
 		isRelevant := needsRule || op.Rule.Load != ""
 		if isRelevant && c.Old != c.New {
 			changes = append(changes, c)

@@ -68,7 +68,7 @@ func writeKeyed(text *strings.Builder, op Operation, routes *plan.Index) {
 	}
 	sealed := ""
 	switch {
-	case op.isOtherAPI || op.hasPassword:
+	case op.isNonIceberg || op.hasPassword:
 		sealed = "every record is encrypted; set Config.SealKey"
 	case op.Sealed:
 		sealed = "a response with these secrets is encrypted; set Config.SealKey"

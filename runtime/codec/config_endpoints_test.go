@@ -75,7 +75,7 @@ func TestEndpointsForUnusualSpecs(t *testing.T) {
 		"unlisted configuration":    {[]string{"GET /v1/namespaces"}, []string{list}},
 		"catalog at another URI":    {[]string{config, "GET /api/v1/namespaces"}, []string{config, list}},
 		"only another version":      {[]string{config, "GET /v2/namespaces"}, []string{config, "GET /v2/namespaces"}},
-		"another API":               {[]string{"GET /config", "GET /orders"}, []string{"GET /config", "GET /orders"}},
+		"non-Iceberg API":           {[]string{"GET /config", "GET /orders"}, []string{"GET /config", "GET /orders"}},
 	} {
 		t.Run(name, func(t *testing.T) { checkAdvertised(t, c.declared, c.want) })
 	}

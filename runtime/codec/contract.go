@@ -16,7 +16,7 @@ import (
 // This file enforces the parts of an iceberg.Contract that need no application code. It does so at
 // run time, so that the templates need to know nothing about single operations.
 
-// contract returns the contract of the request's operation, which is empty for other APIs.
+// contract returns the contract of the request's operation, which is empty for a non-Iceberg API.
 func (r *Request) contract() (contract iceberg.Contract, isIceberg bool) {
 	if op, ok := r.http.Context().Value(entry.OperationKey{}).(*runtime.Operation); ok {
 		return iceberg.ContractOf(op.Method, op.Path)

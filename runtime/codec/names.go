@@ -50,8 +50,9 @@ func (r *Request) checkNames(body []byte, shape *linkedShape) *shapeError {
 }
 
 // contractWithoutPrefix returns the contract of an Iceberg mutation in a spec that omits or renames
-// {prefix}. Another API may have the same path, so DeclareIceberg or the operation's rule must also
-// say that it belongs to a catalog. Without a rule, the operationId counts too, as in the guard.
+// {prefix}. A non-Iceberg API may have the same path, so DeclareIceberg or the operation's rule
+// must also say that it belongs to a catalog. Without a rule, the operationId counts too, as in the
+// guard.
 func (r *Request) contractWithoutPrefix(op *runtime.Operation) (iceberg.Contract, bool) {
 	var standard iceberg.Operation
 	if op.Rule == nil {

@@ -95,7 +95,7 @@ func (s *suites) addParents(t *testing.T, c generator.Config) {
 }
 
 // addOwnPaths adds the tests that compare the same operations in an extension of Iceberg's spec and
-// in another API.
+// in a non-Iceberg API.
 func (s *suites) addOwnPaths(t *testing.T) {
 	t.Helper()
 	spec := read(t, "testdata/own-paths/openapi.yaml")

@@ -46,7 +46,7 @@ func candidates(index *plan.Index, mutation plan.Operation) (reads []plan.Operat
 	base, own := iceberg.SplitBase(mutation.Path)
 	_, load := iceberg.SplitBase(mutation.Rule.Load)
 	templates := slices.Concat([]string{load}, iceberg.PathsUp(own), []string{iceberg.NamespacesPath})
-	if isOtherAPI := mutation.KeyShape != ""; isOtherAPI {
+	if isNonIceberg := mutation.KeyShape != ""; isNonIceberg {
 		templates = slices.Concat(iceberg.ObjectsUp(mutation.Method, own))
 	}
 	isListed := map[string]bool{}

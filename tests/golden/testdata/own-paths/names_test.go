@@ -39,7 +39,7 @@ func TestOnlyCatalogRejectsAmbiguousBodies(t *testing.T) {
 			t.Errorf("%s %s: got %d, want %d", c.path, c.body, got, c.want)
 		}
 		if got := send(otherHandler, "POST", c.path, c.body); got != http.StatusNoContent {
-			t.Errorf("%s %s: another API returned %d", c.path, c.body, got)
+			t.Errorf("%s %s: the non-Iceberg API returned %d", c.path, c.body, got)
 		}
 	}
 }
