@@ -38,12 +38,12 @@ func TestHeavyMutations(t *testing.T) {
 		c.Package = fmt.Sprintf("mutation%d", compiled)
 		c.Out = m.path(c.Package)
 		_, err := generate(text, c)
-		var fault *document.Error
+		_, hasPosition := errors.AsType[*document.Error](err)
 		switch {
 		case err == nil:
 			m.write(t, c.Package+"/api.json", text)
 			compiled++
-		case errors.As(err, &fault):
+		case hasPosition:
 			if refused++; refused > 10**mutations {
 				t.Fatalf("the generator rejected almost all specs; last error: %v", err)
 			}

@@ -35,7 +35,7 @@ func (r *Session) CleanUp() (leftovers []string) {
 }
 
 func (r *Session) removeCreatedObjects() (leftovers []string) {
-	var unreachable *unreachableError
+	_, isUnreachable := errors.AsType[*unreachableError](context.Cause(r.Ctx))
 	names := "namespaces " + strings.Join(r.namespaces, ", ")
 	switch {
 	case len(r.namespaces) == 0:
@@ -45,7 +45,7 @@ func (r *Session) removeCreatedObjects() (leftovers []string) {
 		return nil
 	case r.Options.Keep:
 		return []string{names + ": kept"}
-	case errors.As(context.Cause(r.Ctx), &unreachable):
+	case isUnreachable:
 		return []string{names + ": the server is unreachable"}
 	}
 	// Cleanup reacquires its request slot after each object. The timeout runs only while it holds

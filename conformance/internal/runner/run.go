@@ -151,9 +151,9 @@ func (r *Session) runCase(c Case, stop context.CancelCauseFunc) Result {
 
 // skipReason returns the reason why a case cannot run, or nil.
 func (r *Session) skipReason(c Case) error {
-	var unreachable *unreachableError
+	_, isUnreachable := errors.AsType[*unreachableError](context.Cause(r.Ctx))
 	switch {
-	case errors.As(context.Cause(r.Ctx), &unreachable):
+	case isUnreachable:
 		return Skipf("the server is unreachable")
 	case r.Ctx.Err() != nil:
 		return Skipf("the run was interrupted")

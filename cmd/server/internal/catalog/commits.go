@@ -200,6 +200,6 @@ func (c *Catalog) scheduleDeletions(ctx context.Context, tx *database.Tx, expire
 // isClientError reports whether err results in a 4xx, after which clients delete the files of their
 // commit.
 func isClientError(err error) bool {
-	var response *runtime.Error
-	return errors.As(responseError(err), &response) && response.Status < http.StatusInternalServerError
+	response, ok := errors.AsType[*runtime.Error](responseError(err))
+	return ok && response.Status < http.StatusInternalServerError
 }

@@ -66,12 +66,12 @@ func badRequest(format string, args ...any) *runtime.Error {
 // responseError converts an error from package database or fault to the response that clients
 // expect. Other errors are returned unchanged and become a 500.
 func responseError(err error) error {
-	var response *runtime.Error
-	var problem *fault.Error
+	response, isResponse := errors.AsType[*runtime.Error](err)
+	problem, isFault := errors.AsType[*fault.Error](err)
 	switch {
-	case err == nil, errors.As(err, &response):
+	case err == nil, isResponse:
 		return err
-	case errors.As(err, &problem):
+	case isFault:
 		if response = storage.Response(problem); response.Status >= http.StatusInternalServerError {
 			return response
 		}

@@ -287,8 +287,8 @@ func TestIO(t *testing.T) {
 	if _, err := all.Open("relative"); !errors.Is(err, files.ErrInvalidLocation) || !fault.Is(err, fault.Invalid) {
 		t.Errorf("Open of a relative path = %v, want an Invalid error that wraps ErrInvalidLocation", err)
 	}
-	var path *fs.PathError
-	if err := all.Remove("relative"); !errors.As(err, &path) {
+	err := all.Remove("relative")
+	if _, ok := errors.AsType[*fs.PathError](err); !ok {
 		t.Errorf("Remove of a relative path = %v, want a PathError", err)
 	}
 }

@@ -23,8 +23,8 @@ type typeName struct{ namespace, name string }
 
 // qualify resolves a name that appears inside the given namespace.
 func qualify(name, namespace string) typeName {
-	if i := strings.LastIndex(name, "."); i >= 0 {
-		return typeName{name[:i], name[i+1:]}
+	if qualifier, short, ok := strings.CutLast(name, "."); ok {
+		return typeName{qualifier, short}
 	}
 	return typeName{namespace, name}
 }

@@ -109,14 +109,14 @@ func unsupportedError(reason string, args ...any) error {
 // planError converts a planning error to one for the client. The message omits iceberg-go's error
 // text, which can quote parts of a file that the client may not read.
 func (s *Scan) planError(err error) error {
-	var known *fault.Error
-	var busy *runtime.Error
+	known, isKnown := errors.AsType[*fault.Error](err)
+	_, isBusy := errors.AsType[*runtime.Error](err)
 	switch {
-	case err == nil, s.Snapshot == nil, errors.As(err, &busy):
+	case err == nil, s.Snapshot == nil, isBusy:
 		return err
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
 		return fmt.Errorf("plan a scan of snapshot %d: %w", *s.Snapshot, err)
-	case !errors.As(err, &known):
+	case !isKnown:
 		return fault.Wrap(err, fault.Unsupported, "This server cannot plan a scan of snapshot %d. %s", *s.Snapshot, useClientPlanning)
 	}
 	kind, message := known.Kind, known.Message
