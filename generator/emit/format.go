@@ -59,7 +59,8 @@ func buildFile(name, body string, data templateData) ([]byte, error) {
 		return nil, err
 	}
 	var out bytes.Buffer
-	fmt.Fprintf(&out, "%s from %s. DO NOT EDIT.\n\n", generatedHeader, strings.Join(strings.Fields(data.Plan.Title+" "+data.Plan.Version), " "))
+	fmt.Fprintf(&out, "%s from %s. DO NOT EDIT.\n\n", generatedHeader,
+		strings.Join(strings.Fields(data.Plan.Title+" "+data.Plan.Version), " "))
 	fmt.Fprintf(&out, "package %s\n\n", data.Options.Package)
 	writeImports(&out, used)
 	out.WriteString(body)

@@ -63,7 +63,8 @@ func (cs *Constraints) link(s *linkedShape, linked map[string]*linkedShape) *lin
 			possibly, certainly = s.isAbsent(path)
 			return possibly && c.Problem != "", certainly // leniency could select the wrong branch
 		}
-		l.conditions = append(l.conditions, linkedCondition{cs.Compile(c.Schema, formats, isAbsent), c.Problem, branch(c.Then), branch(c.Else)})
+		matches := cs.Compile(c.Schema, formats, isAbsent)
+		l.conditions = append(l.conditions, linkedCondition{matches, c.Problem, branch(c.Then), branch(c.Else)})
 	}
 	return l
 }

@@ -74,7 +74,8 @@ func removeStagedWhere(ctx context.Context, tx *database.Tx, condition string, a
 		return err
 	}
 	var ids []string
-	if err := db.NewSelect().Model((*stagedName)(nil)).Column("id").Where(condition, args...).Limit(maxStagedRemoved).Scan(ctx, &ids); err != nil {
+	query := db.NewSelect().Model((*stagedName)(nil)).Column("id").Where(condition, args...).Limit(maxStagedRemoved)
+	if err := query.Scan(ctx, &ids); err != nil {
 		return tx.WrapError("read staged table names", err)
 	}
 	for _, id := range slices.Sorted(slices.Values(ids)) { // a consistent order prevents deadlocks
