@@ -32,19 +32,20 @@ func newRoutes(operations []*runtime.Operation) (routes []route) {
 		if isRead(op.Method) {
 			continue
 		}
-		pattern := "^"
+		var pattern strings.Builder
+		pattern.WriteString("^")
 		for segment := range strings.SplitSeq(strings.TrimPrefix(op.Path, "/"), "/") {
 			if segment == "{prefix}" {
-				pattern += "((?:/[^/]+)*?)"
+				pattern.WriteString("((?:/[^/]+)*?)")
 				continue
 			}
 			texts := parameter.Split(segment, -1)
 			for i, text := range texts {
 				texts[i] = regexp.QuoteMeta(text)
 			}
-			pattern += "/" + strings.Join(texts, "[^/]+")
+			pattern.WriteString("/" + strings.Join(texts, "[^/]+"))
 		}
-		routes = append(routes, route{op, regexp.MustCompile(pattern + "$")})
+		routes = append(routes, route{op, regexp.MustCompile(pattern.String() + "$")})
 	}
 	slices.SortStableFunc(routes, func(a, b route) int {
 		return slices.CompareFunc(strings.Split(a.op.Path, "/"), strings.Split(b.op.Path, "/"), compareSegments)

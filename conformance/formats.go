@@ -91,11 +91,9 @@ func (r *Report) content() *render.Report {
 
 func (r Result) content() render.Result {
 	return render.Result{
-		Result: runner.Result{
-			Level: runner.Level(r.Level), Status: runner.Status(r.Status), Finding: r.Finding, Duration: r.Duration,
-			Commands: r.Commands, Harm: runner.Harm(r.Harm), Symptoms: r.Symptoms, ErrorStatus: r.ErrorStatus, ErrorType: r.ErrorType,
-			Exchanges: rest.Map(r.Exchanges, func(e Exchange) rest.Exchange { return rest.Exchange(e) }),
-		},
+		Level: runner.Level(r.Level), Status: runner.Status(r.Status), Finding: r.Finding, Duration: r.Duration,
+		Commands: r.Commands, Harm: runner.Harm(r.Harm), Symptoms: r.Symptoms, ErrorStatus: r.ErrorStatus, ErrorType: r.ErrorType,
+		Exchanges: rest.Map(r.Exchanges, func(e Exchange) rest.Exchange { return rest.Exchange(e) }),
 		Operation: r.Operation, Case: r.Case, Known: r.Known, FailsRun: r.FailsRun(), PreventsPass: r.preventsPass(),
 		IsNewCase: r.NewCase, IsUnsteady: r.Intermittent, SavedSignature: r.Signature,
 	}

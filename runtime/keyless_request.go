@@ -111,7 +111,7 @@ func (x *exchange) runBuffered(ctx context.Context) *attempt {
 
 // runUnbuffered lets the handler write directly to the client, so that it can stream.
 func (x *exchange) runUnbuffered(ctx context.Context) error {
-	w := &lateWriter{responseWriter: responseWriter{ResponseWriter: x.w}, ctx: ctx, x: x}
+	w := &lateWriter{ResponseWriter: x.w, ctx: ctx, x: x}
 	if err := x.callUnbuffered(w, x.requestWithContext(ctx)); err != nil {
 		return err
 	}

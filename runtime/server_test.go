@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"log/slog"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"regexp"
@@ -222,9 +223,7 @@ func (r request) http() *http.Request {
 	if r.user != "" {
 		req.Header.Set("X-User", r.user)
 	}
-	for name, values := range r.header {
-		req.Header[name] = values
-	}
+	maps.Copy(req.Header, r.header)
 	if r.ctx != nil {
 		req = req.WithContext(r.ctx)
 	}

@@ -16,11 +16,11 @@ type commentedLine struct {
 // an entry follows its case, or goes to the end if that case is gone. One that a blank line sets
 // apart from the first entry stays at the top.
 func keepComments(old, text string) string {
-	var header string
+	var header strings.Builder
 	var lines []commentedLine
 	for line := range strings.Lines(text) {
 		if strings.HasPrefix(line, "#") {
-			header += line
+			header.WriteString(line)
 		} else {
 			lines = append(lines, commentedLine{text: strings.TrimSpace(line)})
 		}
@@ -36,7 +36,7 @@ func keepComments(old, text string) string {
 		case line == "" && isAtTop && pending != "":
 			introduction += pending + "\n"
 			pending = ""
-		case line == "" || slices.Contains(strings.Split(header, "\n"), line):
+		case line == "" || slices.Contains(strings.Split(header.String(), "\n"), line):
 		case entry == "":
 			pending += comment + "\n"
 		default:
@@ -54,7 +54,7 @@ func keepComments(old, text string) string {
 	}
 
 	var out strings.Builder
-	out.WriteString(header + introduction)
+	out.WriteString(header.String() + introduction)
 	for _, line := range lines {
 		out.WriteString(line.above + strings.TrimSpace(line.text+" "+line.beside) + "\n")
 	}

@@ -373,8 +373,8 @@ func TestHelp(t *testing.T) {
 	t.Parallel()
 	names := []string{"generate", "check", "report", "diff", "import", "init", "vendor"}
 	config := reflect.TypeFor[generator.Config]()
-	for i := range config.NumField() {
-		if key := config.Field(i).Tag.Get("yaml"); key != "models" {
+	for field := range config.Fields() {
+		if key := field.Tag.Get("yaml"); key != "models" {
 			names = append(names, "--"+key)
 		}
 	}

@@ -201,7 +201,7 @@ func checkProxy(t *testing.T, name string, s service, got *settings.Settings) {
 func readDockerfile(t *testing.T) map[string][]string {
 	t.Helper()
 	all := map[string][]string{}
-	for _, line := range strings.Split(readRepositoryFile(t, "deploy/Dockerfile"), "\n") {
+	for line := range strings.SplitSeq(readRepositoryFile(t, "deploy/Dockerfile"), "\n") {
 		if line == "" || strings.HasPrefix(line, "#") {
 			continue
 		}
@@ -237,7 +237,7 @@ func TestImage(t *testing.T) {
 		t.Fatal(err)
 	}
 	root, _ := filepath.Abs("../..")
-	for _, dir := range strings.Fields(string(deps)) {
+	for dir := range strings.FieldsSeq(string(deps)) {
 		relative, _ := filepath.Rel(root, dir)
 		if top, _, _ := strings.Cut(relative, string(filepath.Separator)); slices.Contains(ignored, top) {
 			t.Errorf("the build lacks %s", relative)

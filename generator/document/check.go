@@ -189,12 +189,12 @@ func (c *checker) checkValue(valueType string, n *Node, p Pointer) {
 
 // checkObject checks an object's required and unsupported fields, and its references.
 func (c *checker) checkObject(object string, n *Node, p Pointer) {
-	for _, name := range strings.Fields(requiredFields[object]) {
+	for name := range strings.FieldsSeq(requiredFields[object]) {
 		if !n.Has(name) && !n.Has("$ref") {
 			c.fail(p, "the %s has no %s", object, name)
 		}
 	}
-	for _, name := range strings.Fields(unsupportedFields[object]) {
+	for name := range strings.FieldsSeq(unsupportedFields[object]) {
 		if n.Has(name) && c.OpenAPIVersion() >= "3.2" {
 			c.fail(p.To(name), "%s is new in OpenAPI 3.2 and is not supported", name)
 		}

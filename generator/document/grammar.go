@@ -86,7 +86,7 @@ var fieldTypes = func() map[string]map[string]string {
 	for object, fields := range objects {
 		index[object] = map[string]string{}
 		for valueType, names := range fields {
-			for _, name := range strings.Fields(names) {
+			for name := range strings.FieldsSeq(names) {
 				index[object][name] = valueType
 			}
 		}

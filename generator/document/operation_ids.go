@@ -107,9 +107,10 @@ var pathWord = regexp.MustCompile(`[A-Za-z0-9]+`)
 
 // deriveID returns an operationId such as getPetsByPetId for GET /pets/{petId}.
 func deriveID(method, path string) string {
-	id := method
+	var id strings.Builder
+	id.WriteString(method)
 	for _, word := range pathWord.FindAllString(strings.ReplaceAll(path, "{", " by "), -1) {
-		id += strings.ToUpper(word[:1]) + word[1:]
+		id.WriteString(strings.ToUpper(word[:1]) + word[1:])
 	}
-	return id
+	return id.String()
 }

@@ -62,12 +62,13 @@ func Render(d *document.Document, p *plan.Plan, opts Options) ([]File, error) {
 			return nil, fmt.Errorf("rendering %s.gen.go: %w", name, err)
 		}
 	}
-	api := texts["server.gen.go"]
+	var api strings.Builder
+	api.WriteString(texts["server.gen.go"])
 	// API doesn't mention error types, or the results of a function that returns any.
 	for _, op := range operations {
-		api += "\nvar _ func(" + strings.Join(slices.Concat(op.Results, op.Errors), ", ") + ")"
+		api.WriteString("\nvar _ func(" + strings.Join(slices.Concat(op.Results, op.Errors), ", ") + ")")
 	}
-	if texts["models.gen.go"], err = removeUnusedTypes(models, api); err != nil {
+	if texts["models.gen.go"], err = removeUnusedTypes(models, api.String()); err != nil {
 		return nil, err
 	}
 	return buildFiles(texts, data)

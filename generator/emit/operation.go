@@ -90,7 +90,7 @@ func errorFuncs(op codegen.OperationDefinition, responses []plan.ErrorResponse, 
 	var funcs []errorFunc
 	for _, response := range op.Responses {
 		for _, content := range response.Contents {
-			f := errorFunc{ErrorResponse: plan.ErrorResponse{Status: response.StatusCode, MediaType: content.ContentType}}
+			f := errorFunc{Status: response.StatusCode, MediaType: content.ContentType}
 			if !slices.Contains(responses, f.ErrorResponse) {
 				continue
 			}

@@ -55,11 +55,12 @@ func (u union) clearFieldArguments(exclusions []plan.Exclusion) (calls []string)
 		if !slices.ContainsFunc(u.Schema.Properties, isOptional) {
 			continue
 		}
-		arguments := quoteList([]string{exclusion.Property})
+		var arguments strings.Builder
+		arguments.WriteString(quoteList([]string{exclusion.Property}))
 		for _, required := range exclusion.Unless {
-			arguments += ", []string{" + quoteList(required) + "}"
+			arguments.WriteString(", []string{" + quoteList(required) + "}")
 		}
-		calls = append(calls, arguments)
+		calls = append(calls, arguments.String())
 	}
 	return calls
 }

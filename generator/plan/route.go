@@ -36,7 +36,7 @@ func RouteProblems(d *document.Document) []*document.Error {
 
 // pathProblem returns the reason why routers cannot match a path, or "".
 func pathProblem(path string) string {
-	for _, segment := range strings.Split(path, "/") {
+	for segment := range strings.SplitSeq(path, "/") {
 		switch {
 		case strings.ContainsAny(pathParameter.ReplaceAllString(segment, ""), "{}"):
 			return fmt.Sprintf("path segment %q has a brace that is not part of a parameter", segment)

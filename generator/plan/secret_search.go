@@ -53,14 +53,14 @@ func (b *builder) findErrorSecrets(op *Operation) []Secret {
 
 // secretsIn caches searchSecrets, because many operations share their response schemas.
 func (b *builder) secretsIn(schemas []*document.Node) []Secret {
-	var key string
+	var key strings.Builder
 	for _, schema := range schemas {
-		key += fmt.Sprintf("%p", schema)
+		fmt.Fprintf(&key, "%p", schema)
 	}
-	if _, known := b.index.results[key]; !known {
-		b.index.results[key] = b.searchSecrets(schemas)
+	if _, known := b.index.results[key.String()]; !known {
+		b.index.results[key.String()] = b.searchSecrets(schemas)
 	}
-	return slices.Clone(b.index.results[key])
+	return slices.Clone(b.index.results[key.String()])
 }
 
 // searchSecrets returns the secret fields of schemas. If there are too many, it returns their
@@ -85,18 +85,18 @@ func (b *builder) searchSecrets(schemas []*document.Node) []Secret {
 // unnamedSecrets handles a response that is itself a secret string, or a list or map of them.
 func (x *secretIndex) unnamedSecrets(schema *document.Node) []Secret {
 	leaf := schema
-	pointer := ""
+	var pointer strings.Builder
 	for range maxDepth {
 		if !leaf.Has("items") && !isMap(leaf) {
 			break
 		}
 		leaf = x.spec.Resolve(cmp.Or(leaf.Get("items"), leaf.Get("additionalProperties")))
-		pointer += "/*"
+		pointer.WriteString("/*")
 	}
 	if leaf.Get("type").Str() != "string" || !x.describesCredentials(schema, maxDepth) {
 		return nil
 	}
-	return []Secret{{Pointer: pointer}}
+	return []Secret{{Pointer: pointer.String()}}
 }
 
 // responseSchemas returns the schemas of an operation's responses whose status is wanted.

@@ -264,12 +264,13 @@ func (b *shapeBuilder) sharedName(s Shape, schema flatSchema) string {
 	switch {
 	case len(types) != 1 || len(schema.unions) > 0 || b.mayHaveConstraints(schema):
 	case !isComposite(types[0]):
-		name := null + "=" + types[0]
+		var name strings.Builder
+		name.WriteString(null + "=" + types[0])
 		for _, limit := range s.Limits {
-			name += " " + limit.Keyword + " " + limit.Value
+			name.WriteString(" " + limit.Keyword + " " + limit.Value)
 		}
 		if !schema.has("enum", "const", "pattern") || s.Limits == nil {
-			return name
+			return name.String()
 		}
 	case componentName(schema.at) != "" || schema.has("$ref"): // may be recursive
 	case s.Limits != nil || schema.outer != nil || schema.isClosed() || schema.has("prefixItems", "patternProperties", "properties", "required"):

@@ -200,11 +200,12 @@ func discriminatorProblem(n *document.Node) string {
 	if len(variants(n)) == 0 || slices.ContainsFunc(variants(n), func(variant *document.Node) bool { return !variant.Has("$ref") }) {
 		return "its variants are not all component schemas"
 	}
-	names := n.At("discriminator", "propertyName").Str()
+	var names strings.Builder
+	names.WriteString(n.At("discriminator", "propertyName").Str())
 	for value := range n.At("discriminator", "mapping").Members() {
-		names += value
+		names.WriteString(value)
 	}
-	if strings.ContainsAny(names, "\"`\\") || strings.ContainsFunc(names, unicode.IsControl) {
+	if strings.ContainsAny(names.String(), "\"`\\") || strings.ContainsFunc(names.String(), unicode.IsControl) {
 		return "the discriminator contains a quote, a backslash or a control character"
 	}
 	return ""

@@ -119,7 +119,7 @@ func (r *Request) resolve(load tableLoader) (Resolution, error) {
 	case len(tables.states) != 1 || tables.states[Unknown]:
 		return tables.undecided(), nil
 	case tables.states[NotApplied]:
-		return Resolution{Result: Result{State: NotApplied, Superseded: tables.isSuperseded}}, nil
+		return Resolution{State: NotApplied, Superseded: tables.isSuperseded}, nil
 	case inEffect:
 		var err error
 		if inEffect, err = areInEffect(others, load); err != nil {
@@ -184,5 +184,5 @@ func (t *tally) add(table Result) {
 
 // undecided returns the resolution for tables that don't prove a common state.
 func (t *tally) undecided() Resolution {
-	return Resolution{Result: Result{KeepFiles: t.keepFiles, Partial: t.isPartial}}
+	return Resolution{KeepFiles: t.keepFiles, Partial: t.isPartial}
 }

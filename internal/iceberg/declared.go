@@ -63,7 +63,7 @@ func (d Declared) Resolve(method, template string, status int) (Operation, error
 	if !strings.HasPrefix(read, "/") || !hasSameBase || path == "" {
 		return unknown, fmt.Errorf("load: the path %q does not have the version and base path of %s", d.Load, template)
 	}
-	op := Operation{Method: method, Path: path, Rule: Rule{Effect: effect, Kind: KindOf(read), Name: Naming(name), Read: read, UUID: d.UUID}}
+	op := Operation{Method: method, Path: path, Effect: effect, Kind: KindOf(read), Name: Naming(name), Read: read, UUID: d.UUID}
 	op.setResponse(d.Returns, status)
 	if err := errors.Join(op.checkEffect(), op.checkName()); err != nil {
 		return unknown, err

@@ -74,7 +74,7 @@ func TestResolveAcceptsOnlyUsableRules(t *testing.T) {
 		return []byte(`{"name":"t","namespace":["n"],"source":` + id + `,"destination":` + id + `,"table-changes":[{"identifier":` + id + `}]}`)
 	}
 	accepted := 0
-	for _, effect := range strings.Split(",Drop,unknown,none,create,register,commit,replace,update,set-properties,rename,drop,plan", ",") {
+	for effect := range strings.SplitSeq(",Drop,unknown,none,create,register,commit,replace,update,set-properties,rename,drop,plan", ",") {
 		for _, name := range []string{"", "query", "path", "body", "source-and-destination", "table-changes"} {
 			for i := range len(paths) * len(paths) {
 				template, rule := paths[i/len(paths)], iceberg.Declared{Effect: effect, Name: name, Load: paths[i%len(paths)]}

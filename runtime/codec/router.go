@@ -36,7 +36,7 @@ func NewRouter(routes []Route) http.Handler {
 	}
 	for _, route := range JoinRoutes(withAliases(routes)) {
 		n := &r.root
-		for _, segment := range strings.Split(route.Path, "/") {
+		for segment := range strings.SplitSeq(route.Path, "/") {
 			n = n.findOrAddChild(segment)
 		}
 		if n.handlers == nil {

@@ -98,10 +98,12 @@ func TestUnsetOptionalUnionsFail(t *testing.T) {
 		}
 	}
 
-	var others struct {
-		Plain    catalog.Predicate                    `json:"plain,omitempty"`
-		Nullable nullable.Nullable[catalog.Predicate] `json:"nullable,omitempty"`
+	// The type parameter keeps go fix from removing omitempty from a struct field.
+	type fields[T any] struct {
+		Plain    T                    `json:"plain,omitempty"`
+		Nullable nullable.Nullable[T] `json:"nullable,omitempty"`
 	}
+	var others fields[catalog.Predicate]
 	others.Nullable.Set(catalog.Predicate{})
 	if _, err := jsoncodec.MarshalBody(others); err == nil || !strings.Contains(err.Error(), "field /nullable ") {
 		t.Errorf("MarshalBody error = %v, want one that names the nullable field", err)

@@ -16,9 +16,10 @@ import (
 
 // deferDeposit defers a compare-and-swap deposit, so that it is sent with the commit.
 func deferDeposit(ctx context.Context, t *testing.T, old int) {
-	if !sqltx.From(ctx).Defer(sqlpool.Change{ErrNoRow: sqltx.ErrStale, Statement: sqlpool.Statement{
-		Text: "UPDATE account SET balance = balance + 1 WHERE name = 'a' AND balance = ?old", Args: sqlpool.Args{"old": int64(old)},
-	}}) {
+	if !sqltx.From(ctx).Defer(sqlpool.Change{
+		ErrNoRow: sqltx.ErrStale,
+		Text:     "UPDATE account SET balance = balance + 1 WHERE name = 'a' AND balance = ?old", Args: sqlpool.Args{"old": int64(old)},
+	}) {
 		t.Error("Defer() = false, want true")
 	}
 }

@@ -140,7 +140,7 @@ func (s *Store) Reserve(ctx context.Context, claim store.Claim) (store.Reservati
 		if err := s.checkLimits(claim.Binding.Principal, now); err != nil {
 			return store.Reservation{}, err
 		}
-		e = &entry{Record: store.Record{Key: claim.Key, CreatedAt: now, ExpiresAt: now.Add(claim.Retain)}}
+		e = &entry{Key: claim.Key, CreatedAt: now, ExpiresAt: now.Add(claim.Retain)}
 		heap.Push(&s.byExpiry, e)
 		s.entries[claim.Key] = e
 		s.addUsage(claim.Binding.Principal, 1, 0)

@@ -3,6 +3,7 @@ package golden
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -36,9 +37,7 @@ func toJSONValue(v any, unknownMembers bool) any {
 			out[name] = toJSONValue(member, unknownMembers)
 		}
 		if unknownMembers {
-			for name, member := range v.unknown {
-				out[name] = member
-			}
+			maps.Copy(out, v.unknown)
 		}
 		return out
 	case []any:

@@ -24,7 +24,7 @@ func TestHeavyValidBodiesArriveUnchanged(t *testing.T) {
 	schemas["IcebergErrorResponse"] = members{"type": "object"} // identifies the spec as Iceberg's
 	for i, validate := range []bool{false, true} {
 		random := rand.New(rand.NewPCG(uint64(*firstSpec), uint64(i+1)))
-		w := namedBodyWriter{specWriter: specWriter{Rand: random}, addsUndeclared: validate}
+		w := namedBodyWriter{Rand: random, addsUndeclared: validate}
 		var operations []namedOperation
 		paths := members{}
 		for id := range max(inputs(*randomSpecs/2), len(objectNames)*len(basePaths)) {

@@ -56,7 +56,7 @@ type world struct {
 const objectAge = 10 * time.Minute
 
 func newWorld(s scenario) *world {
-	w := &world{scenario: s, catalog: catalog{objects: map[string]*object{}}, running: map[string]int{}, writeLock: make(chan struct{}, 1)}
+	w := &world{scenario: s, objects: map[string]*object{}, running: map[string]int{}, writeLock: make(chan struct{}, 1)}
 	if k := s.op.route.kind; s.op.hasSubject() {
 		w.objects[subject], w.objects[secondTable] = w.newObject(k), w.newObject(k)
 		if k == tables && !s.op.isEmpty {

@@ -46,7 +46,7 @@ func (b *backend) serve(route plaincatalog.Route, method, namespace, table strin
 	if method != route.Method {
 		b.t.Errorf("a %s request reached the handler for %s %s", method, route.Method, route.Path)
 	}
-	request := plaincatalog.Request{Name: plaincatalog.Name{Namespace: namespace, Table: table}, Body: body}
+	request := plaincatalog.Request{Namespace: namespace, Table: table, Body: body}
 	if route.Method == http.MethodGet {
 		return route.Handle(b.t.Context(), request)
 	}

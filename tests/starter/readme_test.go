@@ -300,7 +300,7 @@ func deployExisting(d *deployment, binary string) {
 			if !isCommit || !d.failsEarly.Swap(false) {
 				body, _ := io.ReadAll(r.Body) // the handler refuses an incomplete body
 				handledStatus, handled := route.Handle(r.Context(), plaincatalog.Request{
-					Name: plaincatalog.Name{Namespace: r.PathValue("namespace"), Table: r.PathValue("table")}, Body: body,
+					Namespace: r.PathValue("namespace"), Table: r.PathValue("table"), Body: body,
 				})
 				if !isCommit || d.observeRun() {
 					status, result = handledStatus, handled

@@ -48,7 +48,7 @@ func listTasks(t *testing.T) []task {
 	t.Helper()
 	tasks := []task{{"Authenticate", manual.Read(t, interop.Root, "docs/tasks/authenticate.md")}}
 	for _, page := range []string{"docs/tasks/extend.md", "docs/tasks/deploy.md"} {
-		for _, section := range strings.Split(manual.Read(t, interop.Root, page), "\n## ") {
+		for section := range strings.SplitSeq(manual.Read(t, interop.Root, page), "\n## ") {
 			title, text, _ := strings.Cut(section, "\n")
 			tasks = append(tasks, task{title, text})
 		}

@@ -82,7 +82,7 @@ func newCase(name string, level runner.Level, source, title string, run func(*ca
 	case !strings.HasPrefix(source, tableSpec) && !strings.HasPrefix(source, viewSpec):
 		source = restSpec + source
 	}
-	return definition{Description: runner.Description{Operation: operation, ID: id, Title: title, Level: level, Source: source}, run: run}
+	return definition{Operation: operation, ID: id, Title: title, Level: level, Source: source, run: run}
 }
 
 // definitions returns all cases except the schema cases, in the order of the spec's operations.

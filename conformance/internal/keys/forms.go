@@ -257,7 +257,7 @@ func stageRequest(namespace string) rest.Request {
 // prepareStaging prepares a staged create, which has no visible effect. A second execution returns
 // a different UUID.
 func prepareStaging(r *caseRun) *preparedRequest {
-	return &preparedRequest{mutation: mutation{request: stageRequest(r.CreateNamespace(nil))}}
+	return &preparedRequest{request: stageRequest(r.CreateNamespace(nil))}
 }
 
 func prepareStagedCommit(r *caseRun) *preparedRequest {

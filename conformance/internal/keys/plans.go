@@ -51,7 +51,7 @@ func preparePlanTableScan(r *caseRun) *preparedRequest {
 	table := r.createObject(rest.Tables, r.CreateNamespace(nil), "planned")
 	body := map[string]any{"select": []string{"id"}}
 	return &preparedRequest{
-		mutation: mutation{request: planScanRequest(table, body), subject: table},
+		request: planScanRequest(table, body), subject: table,
 		otherBody: func() mutation {
 			return mutation{request: planScanRequest(table, map[string]any{"select": []string{"id"}, "case-sensitive": false})}
 		},

@@ -71,7 +71,7 @@ func (s *Suite) Cases() (cases []runner.Case) {
 }
 
 func (s *Suite) newCase(operation string, d *definition) runner.Case {
-	c := runner.Case{Description: runner.Description{Operation: operation, ID: d.ID, Title: d.Title, Level: d.Level}, Run: func(session *runner.Session) error {
+	c := runner.Case{Operation: operation, ID: d.ID, Title: d.Title, Level: d.Level, Run: func(session *runner.Session) error {
 		if !d.Server && !session.Options.All && session.Client.Config.Lifetime == nil {
 			return runner.Skipf(needsAll)
 		}

@@ -330,15 +330,16 @@ func (r *Report) writeTable(out *strings.Builder) {
 		fmt.Fprintf(out, "%3d", i+1)
 	}
 	for _, op := range rows {
-		line := fmt.Sprintf("\n%-18s", op.ID)
+		var line strings.Builder
+		fmt.Fprintf(&line, "\n%-18s", op.ID)
 		for _, c := range columns {
 			symbol := " "
 			if result := r.Result(op.ID, c.ID); result != nil {
 				symbol = result.Symbol()
 			}
-			line += "  " + symbol
+			line.WriteString("  " + symbol)
 		}
-		out.WriteString(strings.TrimRight(line, " "))
+		out.WriteString(strings.TrimRight(line.String(), " "))
 	}
 	out.WriteString("\n\n")
 	for i, c := range columns {
@@ -378,7 +379,7 @@ func writeWrapped(out *strings.Builder, indent, text string) { writeHanging(out,
 // writeHanging is like writeWrapped, with a different indent after the first line.
 func writeHanging(out *strings.Builder, indent, laterIndent, text string) {
 	line := indent
-	for _, word := range strings.Fields(Plain(text)) {
+	for word := range strings.FieldsSeq(Plain(text)) {
 		if len([]rune(line))+1+len([]rune(word)) > lineWidth && line != indent {
 			out.WriteString(line + "\n")
 			line, indent = laterIndent, laterIndent

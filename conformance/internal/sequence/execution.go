@@ -80,7 +80,7 @@ func (s *search) replay(steps []step) *execution {
 func (s *search) execute(play func(*execution)) *execution {
 	e := &execution{
 		search: s, variant: s.variant, cached: map[string]rest.Response{}, ignored: map[int]bool{}, hasDropped: map[int]bool{},
-		model: model{properties: map[int]facts{0: {}}, entries: map[name]*entry{}, staged: map[name]rest.Response{}},
+		properties: map[int]facts{0: {}}, entries: map[name]*entry{}, staged: map[name]rest.Response{},
 	}
 	s.runs++
 	s.parent.WithChild(fmt.Sprintf("%d_%d", s.number, s.runs), func(session *runner.Session) {

@@ -36,7 +36,7 @@ components:
 
 func analyze(t *testing.T, spec string) *generator.Analysis {
 	t.Helper()
-	a, err := generator.Settings{Config: generator.Config{Spec: "pets.yaml", ValidateRequests: true}}.AnalyzeForComparison([]byte(spec))
+	a, err := generator.Settings{Spec: "pets.yaml", ValidateRequests: true}.AnalyzeForComparison([]byte(spec))
 	if err != nil {
 		t.Fatal(err)
 	}

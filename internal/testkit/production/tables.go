@@ -80,7 +80,7 @@ func (d *day) createTables() {
 	d.onEachEngine(func(e *engine) error { return e.run("create", e.orders.name) })
 	d.onEachEngine(func(e *engine) error { return e.run(e.orders.planInsert()...) })
 
-	d.history = &history{table: table{name: sharedNamespace + ".history"}}
+	d.history = &history{name: sharedNamespace + ".history"}
 	d.tables = append(d.tables, &d.history.table)
 	java := d.engine(interop.JavaClient)
 	d.must(java.run("create", d.history.name))

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"os/user"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -25,9 +26,9 @@ func (k *kind) find(binary string) (string, error) {
 	}
 	for _, pattern := range k.binaries[binary] {
 		matches, _ := filepath.Glob(pattern)
-		for i := len(matches) - 1; i >= 0; i-- { // the newest version sorts last
-			if info, err := os.Stat(matches[i]); err == nil && info.Mode()&0o111 != 0 {
-				return matches[i], nil
+		for _, match := range slices.Backward(matches) { // the newest version sorts last
+			if info, err := os.Stat(match); err == nil && info.Mode()&0o111 != 0 {
+				return match, nil
 			}
 		}
 	}

@@ -16,12 +16,12 @@ func Spellings(template string) (spellings []string) {
 	}
 	for _, spell := range []func(string) string{escapeWith("%%%02X"), escapeWith("%%%02x"), decode} {
 		names := append(parameter.FindAllString(template, -1), "")
-		var spelled string
+		var spelled strings.Builder
 		for i, text := range parameter.Split(template, -1) {
-			spelled += spell(text) + names[i]
+			spelled.WriteString(spell(text) + names[i])
 		}
-		if spelled != template && !slices.Contains(spellings, spelled) {
-			spellings = append(spellings, spelled)
+		if spelled.String() != template && !slices.Contains(spellings, spelled.String()) {
+			spellings = append(spellings, spelled.String())
 		}
 	}
 	return spellings

@@ -78,16 +78,16 @@ func (s *Spec) validate(ref string, body any) (violations []Violation) {
 		return nil
 	}
 	for _, cause := range rootCauses(err) {
-		pointer := ""
+		var pointer strings.Builder
 		for _, name := range cause.InstanceLocation {
-			pointer += "/" + jsonread.EscapePointerToken(name)
+			pointer.WriteString("/" + jsonread.EscapePointerToken(name))
 		}
 		if additional, ok := cause.ErrorKind.(*kind.AdditionalProperties); ok {
 			slices.Sort(additional.Properties) // keep the message deterministic
 		}
 		if required, ok := cause.ErrorKind.(*kind.Required); ok {
 			for _, name := range required.Missing {
-				violations = append(violations, violation(pointer+"/"+name, missing)...)
+				violations = append(violations, violation(pointer.String()+"/"+name, missing)...)
 			}
 			continue
 		}
@@ -96,7 +96,7 @@ func (s *Spec) validate(ref string, body any) (violations []Violation) {
 		if _, ok := cause.ErrorKind.(*kind.Type); ok {
 			rule = reason // names only types
 		}
-		violations = append(violations, Violation{cmp.Or(pointer, "body"), reason, Serious, rule})
+		violations = append(violations, Violation{cmp.Or(pointer.String(), "body"), reason, Serious, rule})
 	}
 	return violations
 }

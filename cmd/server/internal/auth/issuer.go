@@ -76,9 +76,10 @@ func (i *tokenIssuer) newToken(clientID string, client hashedSecret) (string, er
 	if err != nil {
 		return "", fmt.Errorf("sign token: %w", err)
 	}
-	token, err := jwt.Signed(signer).Claims(tokenClaims{ClientID: clientID, Secret: secretMAC(key, client), Claims: jwt.Claims{
-		Subject: client.principal, IssuedAt: jwt.NewNumericDate(now), Expiry: jwt.NewNumericDate(now.Add(i.lifetime)),
-	}}).Serialize()
+	token, err := jwt.Signed(signer).Claims(tokenClaims{
+		ClientID: clientID, Secret: secretMAC(key, client), Subject: client.principal,
+		IssuedAt: jwt.NewNumericDate(now), Expiry: jwt.NewNumericDate(now.Add(i.lifetime)),
+	}).Serialize()
 	if err != nil {
 		return "", fmt.Errorf("sign token: %w", err)
 	}

@@ -248,7 +248,7 @@ func TestPurgedTablesStillRequirePermission(t *testing.T) {
 			shared := withProperty("write.data.path", c.config.Warehouse+"/shared")
 			c.expect(200, "write", "^tmp_", "/owner/tables", newTable("tmp_stays", shared))
 			c.put(c.config.Warehouse + "/shared/1")
-			for _, name := range strings.Fields("secret a b c d e f g h i j k l m n o p q r s") {
+			for name := range strings.FieldsSeq("secret a b c d e f g h i j k l m n o p q r s") {
 				c.expect(200, "write", "^tmp_", "/owner/tables", newTable("tmp_"+name, shared))
 				c.drop("^tmp_", "/owner/tables/tmp_"+name+"?purgeRequested=true")
 			}

@@ -32,8 +32,6 @@ type predicate struct {
 	matches func(r testRow) *bool
 }
 
-func boolPointer(result bool) *bool { return &result }
-
 func drawRow(t *rapid.T, id int) testRow {
 	r := testRow{id: id}
 	if kind := rapid.SampledFrom([]string{"", "a", "ab", "b", "ß"}).Draw(t, "kind"); kind != "" {
@@ -63,7 +61,7 @@ func drawComparison[T any](t *rapid.T, column string, literal T, valueOf func(r 
 			if value == nil {
 				return nil
 			}
-			return boolPointer(holds(compare(*value, literal)))
+			return new(holds(compare(*value, literal)))
 		},
 	}
 }
@@ -82,7 +80,7 @@ func drawLeaf(t *rapid.T) predicate {
 		literal := rapid.SampledFrom([]string{"1969-12-31", "1970-01-01", "2024-01-01", "2024-01-15", "2024-02-29"}).Draw(t, "day")
 		return drawComparison(t, "day", literal, func(r testRow) *string { return r.day }, strings.Compare)
 	case 4:
-		return predicate{`{"type":"is-null","term":"kind"}`, func(r testRow) *bool { return boolPointer(r.kind == nil) }}
+		return predicate{`{"type":"is-null","term":"kind"}`, func(r testRow) *bool { return new(r.kind == nil) }}
 	case 5:
 		prefix := rapid.SampledFrom([]string{"a", "ab", "ß", "c"}).Draw(t, "prefix")
 		starts := rapid.Bool().Draw(t, "starts")
@@ -91,7 +89,7 @@ func drawLeaf(t *rapid.T) predicate {
 			if r.kind == nil {
 				return nil
 			}
-			return boolPointer(strings.HasPrefix(*r.kind, prefix) == starts)
+			return new(strings.HasPrefix(*r.kind, prefix) == starts)
 		}}
 	case 6:
 		ids := rapid.SliceOfN(rapid.IntRange(0, 30), 0, 4).Draw(t, "ids")
@@ -99,13 +97,13 @@ func drawLeaf(t *rapid.T) predicate {
 		operator := map[bool]string{true: "in", false: "not-in"}[in]
 		return predicate{
 			fmt.Sprintf(`{"type":%q,"term":"id","values":%s}`, operator, toJSON(append([]int{}, ids...))),
-			func(r testRow) *bool { return boolPointer(slices.Contains(ids, r.id) == in) },
+			func(r testRow) *bool { return new(slices.Contains(ids, r.id) == in) },
 		}
 	}
 	// The planner does not evaluate transforms, so this may match any row.
 	return predicate{
 		`{"type":"gt-eq","term":{"type":"transform","transform":"bucket[8]","term":"id"},"value":0}`,
-		func(r testRow) *bool { return boolPointer(r.id%3 == 0) },
+		func(r testRow) *bool { return new(r.id%3 == 0) },
 	}
 }
 
@@ -117,7 +115,7 @@ func drawPredicate(t *rapid.T, depth int) predicate {
 		child := drawPredicate(t, depth-1)
 		return predicate{`{"type":"not","child":` + child.text + `}`, func(r testRow) *bool {
 			if result := child.matches(r); result != nil {
-				return boolPointer(!*result)
+				return new(!*result)
 			}
 			return nil
 		}}
@@ -135,7 +133,7 @@ func drawPredicate(t *rapid.T, depth int) predicate {
 			case a == nil || b == nil:
 				return nil
 			}
-			return boolPointer(and)
+			return new(and)
 		}}
 	}
 }

@@ -90,7 +90,7 @@ func TestRegistrationBeforePurge(t *testing.T) {
 func TestRegistrationDuringOldFileDeletion(t *testing.T) {
 	onFakeClock(t, func(_ *testing.T, c tenants) {
 		old := c.expectWithoutCredentials(200, "/owner/tables", newTable("t", keepsOneVersion)).metadataLocation()
-		for _, value := range strings.Fields("a b") {
+		for value := range strings.FieldsSeq("a b") {
 			c.expectWithoutCredentials(200, "/owner/tables/t", setProperty("n", value))
 		}
 		c.setLatency(roundTrip)

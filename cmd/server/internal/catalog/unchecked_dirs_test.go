@@ -298,7 +298,7 @@ func TestCheckWithFailingDirectories(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
 	w, before := c.config.Warehouse, c.withoutCredentials()
-	for _, name := range strings.Fields("fails1 a fails2 b fails3 c") {
+	for name := range strings.FieldsSeq("fails1 a fails2 b fails3 c") {
 		before.expect(200, "", "owner", "/owner/tables", newTable(name, withProperty("write.data.path", w+"/data/"+name)))
 	}
 	c.bucket.onList.Store(new(func(root string) error { return map[bool]error{true: errUnreachable}[strings.Contains(root, "/fails")] }))

@@ -1,6 +1,7 @@
 package chaos
 
 import (
+	"maps"
 	"net/http"
 	"reflect"
 	"testing"
@@ -42,9 +43,7 @@ func TestEvents(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			known := map[string]string{}
-			for id, n := range names {
-				known[id] = n
-			}
+			maps.Copy(known, names)
 			var got event
 			if err := got.setRows(test.table, text(test.before), text(test.after), known); err != nil || !reflect.DeepEqual(got, test.want) {
 				t.Errorf("setRows = %+v, %v, want %+v", got, err, test.want)

@@ -161,7 +161,7 @@ func (k *Keeper) authorizeTogether(ctx context.Context, plans []*Plan) error {
 				continue
 			}
 			other := database.Claim{Kind: database.Table, State: database.Current, Namespace: q.ID.Namespace, Name: q.ID.Name, Path: p.checked[j].Path}
-			if _, err := k.authorizeSharing(ctx, &Plan{Request: Request{ID: p.ID}}, p.checked[j], other, k.abandonedAmong(nil)); err != nil {
+			if _, err := k.authorizeSharing(ctx, &Plan{ID: p.ID}, p.checked[j], other, k.abandonedAmong(nil)); err != nil {
 				return err
 			}
 		}
@@ -216,7 +216,7 @@ func (k *Keeper) PlanRename(ctx context.Context, r *database.Reader, from, to en
 	if err != nil {
 		return nil, err
 	}
-	p := &Plan{Request: Request{ID: to, Base: e}}
+	p := &Plan{ID: to, Base: e}
 	p.checked = slices.DeleteFunc(held, func(f database.Claim) bool { return !k.isolates(f.Path) || k.containsWarehouse(f) })
 	if p.seen, err = k.claimsAround(ctx, r, p.checked.paths()...); err != nil {
 		return nil, err

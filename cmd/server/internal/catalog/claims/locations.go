@@ -59,11 +59,12 @@ func (k *Keeper) defaultDir(name entry.Levels, n *database.Namespace) string {
 	if dir := NamespaceLocation(n); dir != "" {
 		return dir
 	}
-	dir := k.config.Warehouse
+	var dir strings.Builder
+	dir.WriteString(k.config.Warehouse)
 	for _, level := range name {
-		dir += "/" + dirName(level)
+		dir.WriteString("/" + dirName(level))
 	}
-	return dir
+	return dir.String()
 }
 
 // dirName escapes name so that every file system and object store accepts it. Different names can

@@ -71,7 +71,7 @@ func (k *Keeper) storageOf(ctx context.Context, r *database.Reader, id entry.Ide
 // planForExisting returns a plan with the directories that an existing table holds. In a replay the
 // name may no longer refer to that table, in which case the plan is empty.
 func (k *Keeper) planForExisting(ctx context.Context, r *database.Reader, id entry.Identifier, file entry.File) (*Plan, error) {
-	p := &Plan{Request: Request{ID: id, File: file}}
+	p := &Plan{ID: id, File: file}
 	e, err := entry.Find(ctx, r, id)
 	if e == nil || e.Kind != database.Table || !strings.EqualFold(e.UUID, file.UUID) || p.isStaged() {
 		return p, err

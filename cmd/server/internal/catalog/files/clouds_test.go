@@ -18,7 +18,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
 	iceio "github.com/apache/iceberg-go/io"
@@ -150,7 +149,7 @@ func failAzure(failure error) {
 	iceio.Unregister("wasb")
 	iceio.Register("wasb", func(ctx context.Context, _ *url.URL, _ map[string]string) (iceio.IO, error) {
 		client, err := container.NewClientWithNoCredential("http://account.test/container", &container.ClientOptions{
-			ClientOptions: azcore.ClientOptions{Transport: failingTransport{failure}, Retry: policy.RetryOptions{MaxRetries: -1}},
+			Transport: failingTransport{failure}, Retry: policy.RetryOptions{MaxRetries: -1},
 		})
 		if err != nil {
 			return nil, err

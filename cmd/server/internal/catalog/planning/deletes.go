@@ -14,7 +14,7 @@ import (
 )
 
 // filePathColumn is the column of a position delete file that holds data file paths.
-var filePathColumn = &column{NestedField: iceberg.NestedField{ID: math.MaxInt32 - 101, Type: iceberg.StringType{}, Required: true}}
+var filePathColumn = &column{ID: math.MaxInt32 - 101, Type: iceberg.StringType{}, Required: true}
 
 // deleteIndex finds the delete files that apply to a data file, following the table spec.
 type deleteIndex struct {

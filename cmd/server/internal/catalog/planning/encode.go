@@ -80,20 +80,18 @@ func encodeDeleteFile(of *entry) *plannedDelete {
 	file := of.file
 	partition, problem := encodePartition(of.spec.fields, of)
 	encoded := deleteFile{
-		deleteFileFields: deleteFileFields{
-			Content:            generated.PositionDeleteFileContentPositionDeletes,
-			FilePath:           file.FilePath(),
-			FileFormat:         fileFormat(file),
-			FileSizeInBytes:    file.FileSizeBytes(),
-			RecordCount:        file.Count(),
-			SpecID:             int64(file.SpecID()),
-			Partition:          partition,
-			KeyMetadata:        keyMetadata(file),
-			SortOrderID:        sortOrderID(file),
-			SplitOffsets:       splitOffsets(file),
-			ContentOffset:      file.ContentOffset(),
-			ContentSizeInBytes: file.ContentSizeInBytes(),
-		},
+		Content:            generated.PositionDeleteFileContentPositionDeletes,
+		FilePath:           file.FilePath(),
+		FileFormat:         fileFormat(file),
+		FileSizeInBytes:    file.FileSizeBytes(),
+		RecordCount:        file.Count(),
+		SpecID:             int64(file.SpecID()),
+		Partition:          partition,
+		KeyMetadata:        keyMetadata(file),
+		SortOrderID:        sortOrderID(file),
+		SplitOffsets:       splitOffsets(file),
+		ContentOffset:      file.ContentOffset(),
+		ContentSizeInBytes: file.ContentSizeInBytes(),
 		ReferencedDataFile: file.ReferencedDataFile(),
 	}
 	if file.ContentType() == iceberg.EntryContentEqDeletes {

@@ -138,7 +138,7 @@ func (f *filter) parseOther(operation iceberg.Operation, predicate map[string]an
 	if result == nil {
 		return e
 	}
-	c := &comparison{column: &column{NestedField: iceberg.NestedField{Type: result}}, transform: transform, operation: operation}
+	c := &comparison{column: &column{Type: result}, transform: transform, operation: operation}
 	if _, err := c.parseLiterals(firstField(predicate, "value", "values")); err == nil {
 		e.comparison = c
 		f.comparisons[e.source.ID] = append(f.comparisons[e.source.ID], c)

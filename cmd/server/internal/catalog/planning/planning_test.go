@@ -287,7 +287,7 @@ func FuzzRequest(f *testing.F) {
 }
 
 func FuzzTokens(f *testing.F) {
-	task := planning.Task{Scan: planning.Scan{Table: "t"}, From: 1, To: 2}
+	task := planning.Task{Table: "t", From: 1, To: 2}
 	f.Add(task.Token())
 	f.Add(task.Scan.PlanID())
 	f.Add("")
