@@ -32,7 +32,7 @@ import (
 //
 // # Several APIs on one server
 //
-// The guard recognizes operations by method and path suffix, under any base path. If another API's
+// The guard recognizes operations by method and path suffix, under any base path. If a second API's
 // paths end the same way, wrap only the guarded API and its authentication in Protect, and mount the
 // result in your outer router.
 //

@@ -13,7 +13,7 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// storedExchange is a request of an API other than Iceberg's, its record, and its replay.
+// storedExchange is a request to a non-Iceberg API, its record, and its replay.
 type storedExchange struct {
 	Format          int
 	Path, Key, Body string

@@ -184,7 +184,7 @@ type Durable interface {
 }
 
 // Volatile is a store that can tell whether its records end with the process. Without this
-// interface, the guard assumes that they persist, so an API other than Iceberg's needs a SealKey.
+// interface, the guard assumes that they persist, so a non-Iceberg API needs a SealKey.
 type Volatile interface {
 	// IsVolatile reports whether only this process can ever read the records.
 	IsVolatile() bool

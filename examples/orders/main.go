@@ -1,4 +1,4 @@
-// Command orders is a small in-memory server for a spec other than Iceberg's. See
+// Command orders is a small in-memory server for a non-Iceberg API. See
 // docs/generator/other-apis.md for how the guard treats such APIs.
 package main
 

@@ -27,7 +27,7 @@ func TestNamesAreCheckedWithoutPrefix(t *testing.T) {
 		}{
 			{"move", rename, http.StatusBadRequest},
 			{"renameTable", nil, http.StatusBadRequest},
-			// These two belong to another API.
+			// These two belong to a non-Iceberg API.
 			{"move", nil, http.StatusNoContent},
 			{"renameTable", &runtime.Rule{Effect: "unknown"}, http.StatusNoContent},
 		} {

@@ -67,7 +67,7 @@ func TestAccessLogMatchesResponseStatus(t *testing.T) {
 	for api, routes := range map[string][]codec.Route{
 		"Iceberg":                 generated.Routes(generated.API{}, guard),
 		"Iceberg without a guard": generated.Routes(generated.API{}, nil),
-		"another API":             {{Operation: dropNote, Path: dropNote.Path, Handler: guard.Handler(dropNote, dropNote.Path, nil)}},
+		"non-Iceberg":             {{Operation: dropNote, Path: dropNote.Path, Handler: guard.Handler(dropNote, dropNote.Path, nil)}},
 	} {
 		for _, place := range []string{"pre", "use", "group", "late"} {
 			for _, handlesError := range []bool{false, true} {

@@ -69,7 +69,7 @@ Once a method is implemented, add its line to the API at server/server.go:...
 	r.CheckOutput("HTTP/1.1 204 No Content\nHTTP/1.1 204 No Content\nIdempotency-Replayed: true\n")
 }
 
-// TestNonIcebergAPIsPage follows the manual from a spec other than Iceberg's to a replay.
+// TestNonIcebergAPIsPage follows the manual from a non-Iceberg spec to a replay.
 func TestNonIcebergAPIsPage(t *testing.T) {
 	testkit.SkipIfShort(t, "builds a server")
 	t.Parallel()

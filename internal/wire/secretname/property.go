@@ -105,9 +105,9 @@ func looksRandom(text []byte) bool {
 	return hexText.Match(text)
 }
 
-// IsOtherConfig reports whether a field of a non-Iceberg API is likely to hold settings that its
+// IsNonIcebergConfig reports whether a field of a non-Iceberg API is likely to hold settings that its
 // spec doesn't list.
-func IsOtherConfig(name []byte) bool {
+func IsNonIcebergConfig(name []byte) bool {
 	return bytes.EqualFold(name, []byte("config")) || bytes.EqualFold(name, []byte("configs"))
 }
 

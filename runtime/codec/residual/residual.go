@@ -1,5 +1,5 @@
-// Package residual decides the conditions that package codec can't: whether a value matches the
-// schema of a keyword such as not or if, or a pattern that package regexp can't express. Generated
+// Package residual validates the keywords that package codec doesn't support: whether a value matches
+// the schema of a keyword such as not or if, or a pattern that package regexp can't express. Generated
 // code imports it only if its spec has such a constraint.
 //
 // A value gets 413 if it exceeds one of these limits, where a step applies one schema to one value:
@@ -37,8 +37,8 @@ const maxIdle = 128
 // other way to stop.
 type exceeded string
 
-// Compile is the value of codec.Constraints.Compile, which describes its parameters and result.
-// The check panics if Verify rejects the schema.
+// Compile returns a validator for schema; codec.Constraints.Compile describes its parameters and
+// result. The validator panics if Verify rejects the schema.
 func Compile(
 	schema string, formats map[string]func(string) bool, isAbsent func(path []string) (possibly, certainly bool),
 ) func(text []byte, requestSize, before int) (matches bool, limit string, after int) {

@@ -138,7 +138,7 @@ const minSecretLength = 8
 
 // isNonIcebergSecret reports whether a setting, a string or a list's string looks like a secret.
 func (s *secretScan) isNonIcebergSecret(name []byte, value jsonread.Reader) bool {
-	if slices.ContainsFunc(s.path, secretname.IsOtherConfig) && isSecretInConfig(name, value) {
+	if slices.ContainsFunc(s.path, secretname.IsNonIcebergConfig) && isSecretInConfig(name, value) {
 		return true
 	}
 	if value.Peek() != '[' {
@@ -202,7 +202,7 @@ func isSecretInConfig(name []byte, value jsonread.Reader) bool {
 		return isNamed
 	}
 	text := value.Text()
-	isWholeFile := secretname.IsOtherConfig(name) && secretname.Matches(string(text))
+	isWholeFile := secretname.IsNonIcebergConfig(name) && secretname.Matches(string(text))
 	return (isNamed || isWholeFile || secretname.InURL(string(text))) && !maskedText.Match(text)
 }
 
