@@ -162,6 +162,16 @@ vet: ## type-check and vet the code, and check the GitHub workflows
 	cd tests/otelmetrics && GOWORK=off go vet ./...
 	@"$$(scripts/tool tools/release github.com/rhysd/actionlint/cmd/actionlint)" .github/workflows/*.yml
 
+# The tags are those of .golangci.yml.
+FIX := go fix -tags corpus,interop,chaos,compat,install,platforms,gcs,azure
+
+.PHONY: fix
+fix: ## modernize the code with go fix; FIXFLAGS=-diff only checks
+	$(FIX) $(FIXFLAGS) ./... ./cmd/server/...
+	cd tests/routers && GOWORK=off $(FIX) $(FIXFLAGS) ./...
+	cd tests/gorm && GOWORK=off $(FIX) $(FIXFLAGS) ./...
+	cd tests/otelmetrics && GOWORK=off $(FIX) $(FIXFLAGS) ./...
+
 .PHONY: fmt
 fmt: ## format the code
 	@$(FORMAT)
