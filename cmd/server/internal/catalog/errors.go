@@ -66,11 +66,13 @@ func badRequest(format string, args ...any) *runtime.Error {
 // responseError converts an error from package database or fault to the response that clients
 // expect. Other errors are returned unchanged and become a 500.
 func responseError(err error) error {
-	response, isResponse := errors.AsType[*runtime.Error](err)
+	if _, isResponse := errors.AsType[*runtime.Error](err); err == nil || isResponse {
+		return err
+	}
+
+	var response *runtime.Error
 	problem, isFault := errors.AsType[*fault.Error](err)
 	switch {
-	case err == nil, isResponse:
-		return err
 	case isFault:
 		if response = storage.Response(problem); response.Status >= http.StatusInternalServerError {
 			return response
