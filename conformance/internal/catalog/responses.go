@@ -188,5 +188,5 @@ func schemaFacts(status int, v speccheck.Violation) runner.Facts {
 	case strings.HasPrefix(v.Place, "/"):
 		return runner.Facts{Pointer: v.Place}
 	}
-	return runner.Facts{Topic: v.Place + " " + v.Rule}
+	return runner.Facts{Topic: v.Place + " " + v.Constraint}
 }

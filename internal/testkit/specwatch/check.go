@@ -64,7 +64,7 @@ func (s *specification) check(x exchange) (violations []violation) {
 		}
 		for _, v := range check(body) {
 			if !isLarge || v.Place != "body" {
-				violations = append(violations, violation{cmp.Or(id, "no operation"), part, x.status, v.Place, v.Rule})
+				violations = append(violations, violation{cmp.Or(id, "no operation"), part, x.status, v.Place, v.Constraint})
 			}
 		}
 	}

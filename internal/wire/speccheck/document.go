@@ -96,7 +96,7 @@ func convertKeywords(node Object) {
 	}
 }
 
-// convertDiscriminator replaces a discriminator with if/then rules that select the schema by its
+// convertDiscriminator replaces a discriminator with if/then conditions that select the schema by its
 // value.
 func convertDiscriminator(node Object) {
 	name, ok := Member(node, "discriminator")["propertyName"].(string)
@@ -107,7 +107,7 @@ func convertDiscriminator(node Object) {
 		return Object{"type": "object", "required": []any{name}, "properties": Object{name: Object{"enum": values}}}
 	}
 	mapping := Member(node, "discriminator", "mapping")
-	clear(node) // the selected schema includes all of the base's rules
+	clear(node) // the selected schema includes all of the base's constraints
 	var values []any
 	for _, value := range slices.Sorted(maps.Keys(mapping)) {
 		values = append(values, value)

@@ -36,8 +36,8 @@ func TestCheckRequest(t *testing.T) {
 		}
 		var places []string
 		for _, v := range declared.CheckRequest(declared.FindOperation(r.Method, r.URL.Path), r.URL.Query(), r.Header, []byte(test.body)) {
-			if places = append(places, v.Place); strings.Contains(v.Rule, "secret") {
-				t.Errorf("the rule quotes a value: %s", v.Rule)
+			if places = append(places, v.Place); strings.Contains(v.Constraint, "secret") {
+				t.Errorf("the constraint quotes a value: %s", v.Constraint)
 			}
 		}
 		if got := strings.Join(places, ", "); got != test.want {

@@ -24,8 +24,8 @@ type Violation struct {
 	// Reason may quote a value from the request or response, which could be secret.
 	Reason   string
 	Severity Severity
-	// Rule is the reason without such values.
-	Rule string
+	// Constraint is the reason without such values.
+	Constraint string
 }
 
 // Severity ranks violations by their impact on clients.
@@ -92,11 +92,11 @@ func (s *Spec) validate(ref string, body any) (violations []Violation) {
 			continue
 		}
 		reason := cause.BasicOutput().Error.String()
-		rule := "violates schema keyword " + strings.Join(cause.ErrorKind.KeywordPath(), "/")
+		constraint := "violates schema keyword " + strings.Join(cause.ErrorKind.KeywordPath(), "/")
 		if _, ok := cause.ErrorKind.(*kind.Type); ok {
-			rule = reason // names only types
+			constraint = reason // names only types
 		}
-		violations = append(violations, Violation{cmp.Or(pointer.String(), "body"), reason, Serious, rule})
+		violations = append(violations, Violation{cmp.Or(pointer.String(), "body"), reason, Serious, constraint})
 	}
 	return violations
 }

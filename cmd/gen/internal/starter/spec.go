@@ -40,11 +40,11 @@ func (p *Project) addSpecAndConfig(source string, v values) error {
 	}
 	file := cmp.Or(source, filepath.Join(p.dir, specFile))
 	d, _, loadErr := document.Load(file, text)
-	isOther := d != nil && !derivesFromIceberg(d)
+	isNonIcebergSpec := d != nil && !derivesFromIceberg(d)
 	switch v.Spec = specFile; {
-	case isOther && p.writesServer:
+	case isNonIcebergSpec && p.writesServer:
 		return notIcebergError(file)
-	case isOther:
+	case isNonIcebergSpec:
 		if v.Spec, err = p.placeNonIcebergSpec(file, text); err != nil {
 			return err
 		}
@@ -66,7 +66,7 @@ func (p *Project) addSpecAndConfig(source string, v values) error {
 		v.Summaries = summariesFile
 		p.addIfMissing(summariesFile, spec.Summaries())
 	}
-	p.isNonIceberg = isOther
+	p.isNonIceberg = isNonIcebergSpec
 	settings, err := newConfig(v)
 	if d != nil && !p.writesServer {
 		settings = pruneConfig(settings, d)

@@ -39,7 +39,7 @@ func TestPlan(t *testing.T) {
 		block := manual.CodeBlock.FindStringSubmatch(manual.Between(t, page, "\n### "+router+"\n", "\n#"))
 		return strings.ReplaceAll(block[2], "\n", "\n\t")
 	}
-	const otherSpec = "openapi: 3.0.3\ninfo: {title: Shop, version: '1'}\npaths: {/a: {post: {responses: {'204': {description: done}}}}}"
+	const nonIcebergSpec = "openapi: 3.0.3\ninfo: {title: Shop, version: '1'}\npaths: {/a: {post: {responses: {'204': {description: done}}}}}"
 	for name, test := range map[string]struct {
 		files     files
 		dir, spec string
@@ -110,12 +110,12 @@ func TestPlan(t *testing.T) {
 			want:  files{next: documented("Gin")},
 		},
 		"existing server on Gin with a non-Iceberg API authenticates before the guard": {
-			files: files{"go.mod": goMod, "app.go": "package main\nimport \"github.com/gin-gonic/gin\"", "api.yaml": otherSpec},
+			files: files{"go.mod": goMod, "app.go": "package main\nimport \"github.com/gin-gonic/gin\"", "api.yaml": nonIcebergSpec},
 			spec:  "api.yaml",
 			want:  files{next: "existing-server.md#routers.\n\thandler := transaction(router)"},
 		},
 		"existing server on Fiber with a non-Iceberg API gets no wiring": {
-			files: files{"go.mod": goMod, "app.go": "package main\nimport \"github.com/gofiber/fiber/v3\"", "api.yaml": otherSpec},
+			files: files{"go.mod": goMod, "app.go": "package main\nimport \"github.com/gofiber/fiber/v3\"", "api.yaml": nonIcebergSpec},
 			spec:  "api.yaml",
 			want:  files{next: "existing-server.md#routers.\n\nAll nodes"},
 		},
@@ -140,12 +140,12 @@ func TestPlan(t *testing.T) {
 			want: files{next: `sqlguard.Open(ctx, "sqlite:keys.db", runtime.Config{})`},
 		},
 		"existing server with a non-Iceberg API": {
-			files: files{"go.mod": goMod, "app.go": program, "api.yaml": otherSpec},
+			files: files{"go.mod": goMod, "app.go": program, "api.yaml": nonIcebergSpec},
 			spec:  "api.yaml",
 			want:  files{next: `"sqlite:keys.db", runtime.Config{SealKey: []byte(os.Getenv("SEAL_KEY"))})`},
 		},
 		"existing server with a non-Iceberg API and its configuration": {
-			files: files{"go.mod": goMod, "app.go": program, "api.yaml": otherSpec, "onceberg.yaml": "spec: api.yaml"}, generate: true,
+			files: files{"go.mod": goMod, "app.go": program, "api.yaml": nonIcebergSpec, "onceberg.yaml": "spec: api.yaml"}, generate: true,
 			want: files{next: `"sqlite:keys.db", runtime.Config{SealKey: []byte(os.Getenv("SEAL_KEY"))})`},
 		},
 		"existing server whose keys are in a file": {
