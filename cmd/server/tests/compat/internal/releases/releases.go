@@ -12,7 +12,7 @@ import (
 )
 
 // Previous is the commit of that release.
-const Previous = "ee8299b3"
+const Previous = "6af713eb"
 
 // marker matches the comment with which a changelog entry accepts a break.
 var marker = regexp.MustCompile(`<!-- compat accepts: (\S.*?) -->`)
