@@ -70,6 +70,7 @@ func (k *keyedRequest) outcomeOf(a *attempt) *store.Outcome {
 // responseToStore returns the handler's summary, or else the decompressed body that the client gets.
 func (k *keyedRequest) responseToStore(a *attempt) storedResponse {
 	response := storedResponse{Succeeded: a.succeeded, note: k.newNote(a)}
+	response.note.Commit = k.commitDigest
 	if !k.state.isAlwaysReadable {
 		response.Header = outcome.WholeHeader(a.header, k.preset)
 	}

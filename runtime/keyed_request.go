@@ -40,6 +40,8 @@ type keyedRequest struct {
 	// preset holds the response headers that middleware set ahead of the guard, if the response may
 	// be sealed. The writer no longer has them once the outer layer finishes the request.
 	preset http.Header
+	// commitDigest is stored with the outcome of a commit that can be confirmed to a rejected retry.
+	commitDigest string
 
 	isBehindOtherVersion bool // another package's Middleware is serving the request
 

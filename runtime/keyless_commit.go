@@ -2,24 +2,51 @@ package runtime
 
 import (
 	"context"
+	"log/slog"
 	"net/http"
 	"sync"
 
 	"github.com/onceberg/onceberg/runtime/internal/binding"
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/internal/recovery"
+	"github.com/onceberg/onceberg/store"
 )
 
-// A keyless commit has no record to show that it is a repeat, so each node remembers recent commits
-// in memory.
+// A keyless commit with a random ID identifies itself, so the guard can recognize its resend. Each
+// node remembers its own commits, and marks them in the store for the others; see reservation.Marks.
 
 // runKeylessCommit runs a keyless commit and sends the response.
 func (x *exchange) runKeylessCommit(ctx context.Context) error {
 	x.commit = recovery.CommitIDOf(x.commitTarget(), x.state.body)
+	// In another request's transaction, a store call could wait for that transaction's connection.
+	if x.g.marks != nil && x.commit.Key != "" && !isInTransaction(ctx) {
+		x.mark = x.g.marks.New(x.commit.Key)
+	}
+	isRepeat := x.recovery().RepeatsCreation(x.awaitPermit)
+	x.caller.ReleasePermit()
+	if isRepeat {
+		x.sendRememberedSuccess()
+		return nil
+	}
 	x.g.commits.Start(x.commit)
 	x.state.markRecentCommit()
 	a := x.runBuffered(ctx)
 	return x.settleAndSend(ctx, a, asKeylessCommit)
+}
+
+// markOutcome returns what the mark says about an attempt that commits its transaction.
+func (x *exchange) markOutcome(a *attempt) store.Outcome {
+	if a.reportsSuccess() {
+		return x.commit.Success()
+	}
+	return store.Outcome{Status: http.StatusInternalServerError, Kind: store.KindOmitted}
+}
+
+// logMarkError logs a failure to write a mark, which doesn't fail the commit.
+func (x *exchange) logMarkError(err error) {
+	if err != nil {
+		x.log().Warn("recording a commit without a key failed, so other nodes may misjudge its resend", slog.Any("cause", err))
+	}
 }
 
 // settleKeylessCommit remembers a keyless commit's result and returns the response to send.
@@ -29,28 +56,37 @@ func (x *exchange) settleKeylessCommit(a *attempt) *attempt {
 	if !a.succeeded {
 		mayBeApplied = a.classify(true) == resultUnknown && !lostRace
 	}
+	switch {
+	case x.mark == nil:
+	case a.reportsSuccess():
+		x.logMarkError(x.mark.Succeed(x.r.Context(), x.commit.Success()))
+	case !mayBeApplied:
+		x.logMarkError(x.mark.Withdraw(x.r.Context()))
+	}
 	x.g.commits.Finish(x.commit, recovery.CommitHistory{MayBeApplied: mayBeApplied, Succeeded: a.reportsSuccess()})
 	return x.correctCommit(a, false)
 }
 
 // startKeyedCommit remembers a commit that may be resent without its key. Call finish after
 // responding.
-func (x *exchange) startKeyedCommit() (finish func()) {
-	id := recovery.CommitIDOf(x.commitTarget(), x.state.body)
-	x.g.commits.Start(id)
-	x.state.markRecentCommit()
+func (k *keyedRequest) startKeyedCommit() (finish func()) {
+	id := recovery.CommitIDOf(k.commitTarget(), k.state.body)
+	k.commitDigest = id.Whole
+	k.g.commits.Start(id)
+	k.state.markRecentCommit()
 	return func() {
-		succeeded := httpmsg.IsSuccess(x.w.status)
-		isUnknown := x.progress.stage.IsFinishing() && x.w.status >= http.StatusInternalServerError
-		x.g.commits.Finish(id, recovery.CommitHistory{MayBeApplied: succeeded || isUnknown, Succeeded: succeeded})
+		succeeded := httpmsg.IsSuccess(k.w.status)
+		isUnknown := k.progress.stage.IsFinishing() && k.w.status >= http.StatusInternalServerError
+		k.g.commits.Finish(id, recovery.CommitHistory{MayBeApplied: succeeded || isUnknown, Succeeded: succeeded})
 	}
 }
 
 // commitTarget returns the string that, together with the body, identifies a commit. It uses the
-// request as it entered the server, so that all layers compute the same string.
+// request as it entered the server, so that all layers compute the same string. As for a key, it
+// omits the host, because a resend may reach another node under another address.
 func (x *exchange) commitTarget() string {
 	r := x.entryRequest()
-	return r.Host + binding.FullPath(r) + "?" + r.URL.RawQuery + binding.Tenant(r, x.g.cfg.TenantHeaders)
+	return binding.FullPath(r) + "?" + r.URL.RawQuery + binding.Tenant(r, x.g.cfg.TenantHeaders)
 }
 
 // trackKeylessCommit tracks a keyless commit under its recovery.RouteID if its engine deletes files

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/store"
 )
 
 // serveWithoutKey authorizes and runs a request that has no idempotency key.
@@ -99,13 +100,18 @@ func (x *exchange) needsTransaction(ctx context.Context) bool {
 
 // runBuffered runs the handler of a keyless request and buffers its response.
 func (x *exchange) runBuffered(ctx context.Context) *attempt {
+	if !x.needsTransaction(ctx) && x.mark == nil {
+		return x.runHandler(ctx, x.handler)
+	}
+	if !x.awaitPermit() {
+		x.mark = nil // nor may the failure be checked against the store
+		return x.failedAttempt(ctx, unavailableError("client-disconnected", "The request was not executed", nil))
+	}
+	defer x.caller.ReleasePermit()
 	if x.needsTransaction(ctx) {
-		if !x.awaitPermit() {
-			return x.failedAttempt(ctx, unavailableError("client-disconnected", "The request was not executed", nil))
-		}
-		defer x.caller.ReleasePermit()
 		return x.runInTransaction(ctx)
 	}
+	x.logMarkError(x.mark.Begin(ctx))
 	return x.runHandler(ctx, x.handler)
 }
 
@@ -163,14 +169,21 @@ func (w *lateWriter) WriteHeader(status int) {
 func (x *exchange) runInTransaction(ctx context.Context) *attempt {
 	var a *attempt
 	start := time.Now()
-	err := storeFailure(x.g.exclusive.RunInTransaction(ctx, func(ctx context.Context) error {
+	mutation := func(ctx context.Context) error {
 		x.logUnsentError(a)
 		a = x.failIfAbandoned(ctx, x.runTransactionalHandler(ctx, x.handler))
 		if a.succeeded {
 			return nil
 		}
 		return x.rollbackError(ctx, a)
-	}))
+	}
+	var err error
+	if x.mark == nil {
+		err = x.g.exclusive.RunInTransaction(ctx, mutation)
+	} else {
+		err = x.mark.Transact(ctx, mutation, func() store.Outcome { return x.markOutcome(a) })
+	}
+	err = storeFailure(err)
 	if observer := x.g.cfg.Observer; observer != nil {
 		observer.ObserveStore(ctx, CallTransact, time.Since(start), err)
 	}

@@ -117,7 +117,8 @@ func TestAuthorizeRejectsKeylessRetry(t *testing.T) {
 				}
 			}
 			refusal = runtime.Errorf(401, "", "expired") // DuckDB needs this status to renew its token
-			o.send(commit(duckDB, 1)).wantError(401, "NotAuthorizedException")
+			o.wantReport(commit(duckDB, 1), 204, "success-remembered", runtime.EventCorrected)
+			o.send(commit(duckDB, 2)).wantError(401, "NotAuthorizedException")
 			o.wantRuns(2)
 		})
 	}

@@ -107,7 +107,7 @@ func checkRetries(t *testing.T, server http.Handler, urlSuffix string) {
 		{updateTable, keylessAppend, key, java, "expired", 500, false},
 		{updateTable, keylessAppend, "", java, "alice", 200, false},
 		{updateTable, keylessAppend, "", java, "expired", 500, false},
-		{updateTable, keylessAppend, "", duckDB, "expired", 401, false},
+		{updateTable, keylessAppend, "", duckDB, "expired", 204, false},
 		{updateTable, keylessAppend, "", duckDB, "revoked", 204, false},
 		{updateTable, conflicting, newKey(), java, "alice", 409, false},
 		{"DELETE " + tableURL, "", dropKey, java, "alice", 404, false},

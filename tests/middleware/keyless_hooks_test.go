@@ -185,8 +185,8 @@ func TestRefuseLeavesBodyReadable(t *testing.T) {
 		if guard.Refuse(r, generated.OperationUpdateTable, runtime.Errorf(403, "", "revoked")) == nil {
 			t.Error("Refuse returned nil, want an error")
 		}
-		if length == len(large) && source.Len() != length {
-			t.Error("Refuse read a body that is too large to recognize")
+		if len(body)-source.Len() > 1<<20 {
+			t.Error("Refuse read over 1 MiB of an unknown commit")
 		}
 		if got, err := io.ReadAll(r.Body); err != nil || string(got) != body {
 			t.Errorf("Content-Length %d: read %d of %d bytes after Refuse (error: %v), want the whole body", length, len(got), len(body), err)

@@ -45,7 +45,8 @@ func TestUnauthenticatedKeylessRetry(t *testing.T) {
 				{java, "alice-1", fmt.Sprintf(addSnapshot, 1), 200},
 				{java, "expired", fmt.Sprintf(addSnapshot, 1), 500},
 				{java, "expired", fmt.Sprintf(addSnapshot, 2), 401},
-				{duckDB, "expired", fmt.Sprintf(addSnapshot, 1), 401},
+				{duckDB, "expired", fmt.Sprintf(addSnapshot, 1), 204},
+				{duckDB, "expired", fmt.Sprintf(addSnapshot, 2), 401},
 				{java, "alice-1", setProperty, 200},
 				{java, "expired", setProperty, 401}, // it may be a new request
 			} {
@@ -57,7 +58,8 @@ func TestUnauthenticatedKeylessRetry(t *testing.T) {
 					wantError(t, w, 500, runtime.TypeStateUnknown)
 				}
 				body := w.Body.String()
-				if w.Code != step.want || w.Code == 500 && strings.Contains(body, "private") {
+				isBareSuccess := step.want == 204 && w.Code == 200 && body == "{}"
+				if w.Code != step.want && !isBareSuccess || w.Code == 500 && strings.Contains(body, "private") {
 					t.Errorf("%s, step %d: got %d %s, want %d", name, i, w.Code, body, step.want)
 				}
 			}

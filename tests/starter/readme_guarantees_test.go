@@ -185,9 +185,9 @@ func repeatWithoutKey(d *deployment) {
 
 func repeatWithExpiredToken(d *deployment) {
 	d.commit(0, "", firstAppend, http.StatusOK)
-	// Only the first node remembers the commit, whose files an unknown client may delete after a 401.
-	for node, status := range []int{http.StatusInternalServerError, http.StatusUnauthorized} {
-		d.commitAs("expired", node, "", firstAppend, status)
+	// An unknown client may delete the commit's files after a 401.
+	for node := range d.nodes {
+		d.commitAs("expired", node, "", firstAppend, http.StatusInternalServerError)
 		d.commit(node, "", firstAppend, http.StatusOK)
 	}
 }

@@ -13,8 +13,7 @@ import (
 // accepted its caller.
 const MaxSmallRequest = 16 << 10
 
-// MaxAnonymousBody is the size of the largest rejected request body that the guard can recognize as
-// a retry.
+// MaxAnonymousBody is how much of a rejected request's body the guard reads to recognize a retry.
 const MaxAnonymousBody = 1 << 20
 
 // IsLarge reports whether the request may exceed what the guard accepts from an unverified caller.

@@ -25,6 +25,27 @@ func Digest(key string, values ...string) string {
 func DeriveKey(principal, key string) string {
 	h := newFieldHash()
 	h.add("key", principal, key)
+	return h.key()
+}
+
+// CommitHash derives a key from the body of a commit that has none. Nodes of two releases share these
+// keys during an upgrade, so it must not change.
+type CommitHash struct{ fields *fieldHash }
+
+// NewCommitHash starts the hash of a commit whose URL and tenant are target.
+func NewCommitHash(target string) CommitHash {
+	h := newFieldHash()
+	h.add("commit", target)
+	return CommitHash{h}
+}
+
+// Write adds the next part of the body.
+func (h CommitHash) Write(p []byte) (int, error) { return h.fields.hash.Write(p) }
+
+// Key returns the key for the body so far.
+func (h CommitHash) Key() string { return h.fields.key() }
+
+func (h *fieldHash) key() string {
 	sum := h.sum()
 	id := uuid.UUID(sum[:16])
 	id[6] = id[6]&0x0f | 0x80 // version 8, which has no timestamp

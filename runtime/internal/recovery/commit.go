@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"bytes"
 	"errors"
 	"net/http"
 
@@ -21,8 +22,10 @@ func (r *Recovery) CheckCommit(a Attempt, isFirst bool) Decision {
 	if !isCheckedCommit(r.Rule, r.Position) {
 		return keep
 	}
-	if r.Position.ReliesOnHooks && !r.Commits.others(r.Commit).MayBeApplied {
-		return keep // without subrequests, only a remembered attempt can contradict the handler
+	if r.Position.ReliesOnHooks && !a.Succeeded {
+		if others, _ := r.otherAttempts(a, false); !others.MayBeApplied {
+			return keep // without subrequests, only a known attempt can contradict the handler
+		}
 	}
 	var table httpmsg.Object
 	facts := verdict.CommitFacts{
@@ -34,7 +37,7 @@ func (r *Recovery) CheckCommit(a Attempt, isFirst bool) Decision {
 		DeletesAfterExpiredToken: r.engine().DeletesAfterExpiredToken(),
 		Search: func() (found verdict.Search) {
 			if a.IsRefusalOfCaller && (isFirst || !r.HasKey) {
-				return r.searchForRejectedCaller()
+				return r.searchForRejectedCaller(a)
 			}
 			if r.Position.ReliesOnHooks {
 				return r.searchMemory(a)
@@ -46,6 +49,11 @@ func (r *Recovery) CheckCommit(a Attempt, isFirst bool) Decision {
 	if !a.IsSilent {
 		facts.Status = a.Status
 	}
+	// A known success is better than a 401, because the client may have no secret for a new token.
+	if httpmsg.IsUnauthenticated(a.Status) && facts.AcceptsBareSuccess && !facts.DeletesAfterExpiredToken {
+		others, _ := r.otherAttempts(a, false)
+		facts.DeletesAfterExpiredToken = others.Succeeded
+	}
 
 	d := Decision{Verdict: verdict.AfterCommit(facts)}
 	switch d.Action {
@@ -55,6 +63,22 @@ func (r *Recovery) CheckCommit(a Attempt, isFirst bool) Decision {
 		d.Success = r.commitSuccess(table)
 	}
 	return d
+}
+
+// RepeatsCreation reports whether a keyless commit has already created its table, and its client
+// accepts a bare success. No requirement stops a rerun once the table has been renamed, and the two
+// tables would share their files. It calls awaitPermit before it reads the store.
+func (r *Recovery) RepeatsCreation(awaitPermit func() bool) bool {
+	seesRollbacks := r.Position.IsProtected || r.Settings.IsTransactional // or middleware may have undone a success
+	if !seesRollbacks || !r.engine().AcceptsBareSuccess() || !bytes.Contains(r.Body, []byte(`"assert-create"`)) {
+		return false
+	}
+	// Without a UUID or a snapshot, the same body may follow a drop.
+	if request := r.parseCommit(); request == nil || !request.IsRecognizable() || !awaitPermit() {
+		return false
+	}
+	others, _ := r.otherAttempts(Attempt{}, false)
+	return others.Succeeded
 }
 
 // ConfirmConflict loads the tables while the request is still open, so that CheckCommit needs no
@@ -72,7 +96,7 @@ func (r *Recovery) ConfirmConflict() {
 	}
 }
 
-// searchCommit returns what the catalog and this node know about the commit, along with the last
+// searchCommit returns what the catalog and the guard know about the commit, along with the last
 // table loaded.
 func (r *Recovery) searchCommit(a Attempt) (verdict.Search, httpmsg.Object) {
 	request := r.parseCommit()
@@ -83,10 +107,10 @@ func (r *Recovery) searchCommit(a Attempt) (verdict.Search, httpmsg.Object) {
 	if state.request == nil {
 		state = r.findCommit(request)
 	}
-	if !state.InEffect && r.engine().DeletesAfterAnyError() && r.Commits.Await(r.HTTP.Context(), r.Commit) {
+	others, hasWaited := r.otherAttempts(a, !state.InEffect && r.engine().DeletesAfterAnyError())
+	if hasWaited {
 		state = r.findCommit(request)
 	}
-	others := r.Commits.others(r.Commit)
 	presence := state.presence()
 	// DuckDB never sends the same snapshot with different updates, so that snapshot is proof enough,
 	// even if an update is unknown or was overwritten. Package client has the same rule.
@@ -120,11 +144,17 @@ func (r *Recovery) searchMemory(a Attempt) verdict.Search {
 		return verdict.Search{Presence: verdict.Unrecognizable}
 	}
 	// A conflict is confirmed only when all concurrent attempts have failed too.
-	if r.engine().DeletesAfterAnyError() || a.Status == http.StatusConflict {
-		r.Commits.Await(r.HTTP.Context(), r.Commit)
-	}
-	others := r.Commits.others(r.Commit)
+	others, _ := r.otherAttempts(a, r.engine().DeletesAfterAnyError() || a.Status == http.StatusConflict)
 	return verdict.Search{Read: verdict.ReadUnsupported, OtherMayApply: others.MayBeApplied, OtherSucceeded: others.Succeeded}
+}
+
+// otherAttempts returns the history of a keyless commit whose attempt a has ended. If the store is
+// down, another node may have applied it. A conflict stands even so, because otherwise no writer
+// could rebase during the outage.
+func (r *Recovery) otherAttempts(a Attempt, shouldWait bool) (_ CommitHistory, hasWaited bool) {
+	others, hasWaited, err := r.Commits.others(r.HTTP.Context(), r.Marks, r.Commit, shouldWait)
+	others.MayBeApplied = others.MayBeApplied || err != nil && a.Status != http.StatusConflict
+	return others, hasWaited
 }
 
 // mayHaveExpired reports whether a subrequest's rejection should be attributed to the caller's

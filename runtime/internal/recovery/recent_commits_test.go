@@ -5,6 +5,7 @@ import (
 	"compress/gzip"
 	"io"
 	"net/http/httptest"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -36,7 +37,7 @@ func rememberCommit(commits *recovery.RecentCommits, body string, result recover
 func forbiddenCommit(body string) recovery.RefusedCommit {
 	r := httptest.NewRequest("POST", table, strings.NewReader(body))
 	r.Header.Set("User-Agent", duckDB)
-	return recovery.RefusedCommit{HTTP: r, Target: table, Status: 403}
+	return recovery.RefusedCommit{HTTP: r, Target: table, Status: 403, MaxBody: 4 << 20}
 }
 
 func TestDuckDBWaitsForRunningAttempt(t *testing.T) {
@@ -110,6 +111,7 @@ func TestForbiddenResendIsRecognized(t *testing.T) {
 	}{
 		"a table creation":      {body: stagedTableCommit},
 		"a body of 1 MiB":       {body: commit + strings.Repeat(" ", 1<<20-len(commit))},
+		"a body of 2 MiB":       {body: strings.Repeat(" ", 2<<20) + commit},
 		"a compressed body":     {body: compressed.String(), encoding: "gzip"},
 		"the proxy added a key": {body: commit, hasKey: true},
 	} {
@@ -134,10 +136,11 @@ func TestForbiddenCommitWithoutBodyHasNoHistory(t *testing.T) {
 func TestNodeRemembersTensOfThousandsOfCommits(t *testing.T) {
 	commits := &recovery.RecentCommits{}
 	recall := func() recovery.CommitHistory { return commits.AfterRefusal(t.Context(), forbiddenCommit(commit)) }
-	var id recovery.CommitID
+	var number int
 	runOthers := func(count int) {
 		for range count {
-			id++
+			number++
+			id := recovery.CommitID{Key: strconv.Itoa(number), Whole: strconv.Itoa(number)}
 			commits.Start(id)
 			commits.Finish(id, succeededCommit)
 		}

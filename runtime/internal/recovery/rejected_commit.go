@@ -3,19 +3,19 @@ package recovery
 import (
 	"bytes"
 	"context"
-	"hash/maphash"
 	"io"
 	"net/http"
 	"slices"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/runtime/internal/admission"
+	"github.com/onceberg/onceberg/runtime/internal/binding"
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
 // A server that rejects a commit's caller would reject the subrequests too, so only this node's
-// memory can show that an earlier attempt may have applied the commit.
+// memory and the store can show that an earlier attempt may have applied the commit.
 
 // RefusedCommit is a commit that the server rejected before it reached its handler.
 type RefusedCommit struct {
@@ -23,6 +23,11 @@ type RefusedCommit struct {
 	Target string // see CommitIDOf
 	Status int
 	HasKey bool
+	// Key is the key of the request's record, if it has a valid one.
+	Key string
+	// MaxBody limits the body of a commit whose beginning is known.
+	MaxBody int64
+	Marks   Marks // may be nil
 }
 
 // AfterRefusal reports whether earlier attempts make it unsafe to send a rejection. The client
@@ -31,13 +36,14 @@ type RefusedCommit struct {
 func (c *RecentCommits) AfterRefusal(ctx context.Context, rejected RefusedCommit) CommitHistory {
 	engine := iceberg.EngineOf(rejected.HTTP.Header)
 	isFinal := isFinalRejection(rejected.Status, engine)
-	wantsSuccess := isFinal && engine.AcceptsBareSuccess()
+	// Even a client that would renew its token needs the success, because it may have no secret.
+	wantsSuccess := httpmsg.IsClientError(rejected.Status) && engine.AcceptsBareSuccess()
 	isFinalWithoutKey := isFinal && !rejected.HasKey
 	if !wantsSuccess && !isFinalWithoutKey {
 		return CommitHistory{}
 	}
-	earlier := c.earlierAttempts(ctx, rejected, wantsSuccess)
-	return CommitHistory{Succeeded: wantsSuccess && earlier.Succeeded, MayBeApplied: !rejected.HasKey && earlier.MayBeApplied}
+	earlier := c.earlierAttempts(ctx, rejected, wantsSuccess, wantsSuccess && isFinal)
+	return CommitHistory{Succeeded: wantsSuccess && earlier.Succeeded, MayBeApplied: isFinalWithoutKey && earlier.MayBeApplied}
 }
 
 // isFinalRejection reports whether engine may abandon a commit and delete its files after status.
@@ -48,22 +54,41 @@ func isFinalRejection(status int, engine iceberg.Engine) bool {
 	return httpmsg.IsClientError(status)
 }
 
-// earlierAttempts returns what this node knows about the commit in a rejected request. Only the
-// commit's author knows its random IDs. If shouldWait is true, it first waits for running attempts
-// to finish.
-func (c *RecentCommits) earlierAttempts(ctx context.Context, rejected RefusedCommit, shouldWait bool) CommitHistory {
-	if rejected.HTTP.Body == nil || rejected.HTTP.ContentLength > admission.MaxAnonymousBody {
+// earlierAttempts returns what is known about the commit in a rejected request. Only the commit's
+// author knows its random IDs. If shouldWait is true, it first waits for running attempts to finish.
+func (c *RecentCommits) earlierAttempts(ctx context.Context, rejected RefusedCommit, wantsSuccess, shouldWait bool) CommitHistory {
+	body := rejected.HTTP.Body
+	if body == nil {
 		return CommitHistory{}
 	}
-	var hash maphash.Hash
-	hash.SetSeed(commitSeed)
 	// Read errors can be ignored, because a truncated body hashes to a different ID.
-	_, _ = io.Copy(&hash, io.LimitReader(rejected.HTTP.Body, admission.MaxAnonymousBody))
-	id := commitIDOfHash(rejected.Target, hash.Sum64())
-	if shouldWait {
-		c.Await(ctx, id)
+	start, _ := io.ReadAll(io.LimitReader(body, admission.MaxSmallRequest))
+	if len(start) == 0 || len(start) < admission.MaxSmallRequest && !mayHaveRandomIDs(start) {
+		return CommitHistory{}
 	}
-	return c.others(id)
+	hash := binding.NewCommitHash(rejected.Target)
+	size, _ := io.Copy(hash, io.LimitReader(io.MultiReader(bytes.NewReader(start), body), admission.MaxAnonymousBody))
+	key := hash.Key()
+	earlier := c.history(ctx, rejected, CommitID{Key: key, Whole: key}, shouldWait)
+	if size == admission.MaxAnonymousBody && wantsSuccess && earlier.MayBeApplied { // a success needs the whole body
+		_, _ = io.Copy(hash, io.LimitReader(body, rejected.MaxBody-size+1))
+		return c.history(ctx, rejected, CommitID{Key: key, Whole: hash.Key()}, shouldWait)
+	}
+	return earlier
+}
+
+func (c *RecentCommits) history(ctx context.Context, rejected RefusedCommit, id CommitID, shouldWait bool) CommitHistory {
+	if !rejected.HasKey {
+		history, _, err := c.others(ctx, rejected.Marks, id, shouldWait)
+		history.MayBeApplied = history.MayBeApplied || err != nil
+		return history
+	}
+	history, _, _ := c.others(ctx, nil, id, shouldWait)
+	if history.Succeeded || rejected.Marks == nil || rejected.Key == "" {
+		return history
+	}
+	record, _ := rejected.Marks.Load(ctx, rejected.Key) // the guard checks a key's record again, and reports the error
+	return CommitHistory{MayBeApplied: history.MayBeApplied || record != nil, Succeeded: id.succeededIn(record)}
 }
 
 // mayHaveRandomIDs reports whether a commit may add a snapshot or create a table, in which case an
@@ -74,14 +99,11 @@ func mayHaveRandomIDs(body []byte) bool {
 }
 
 // searchForRejectedCaller replaces searchCommit when the server has rejected the caller.
-// Subrequests would be rejected too, so it relies on this node's memory alone.
-func (r *Recovery) searchForRejectedCaller() verdict.Search {
+// Subrequests would be rejected too, so it relies on the known attempts alone.
+func (r *Recovery) searchForRejectedCaller(a Attempt) verdict.Search {
 	if !mayHaveRandomIDs(r.Body) {
 		return verdict.Search{Presence: verdict.Unrecognizable}
 	}
-	if r.engine().AcceptsBareSuccess() {
-		r.Commits.Await(r.HTTP.Context(), r.Commit)
-	}
-	others := r.Commits.others(r.Commit)
+	others, _ := r.otherAttempts(a, r.engine().AcceptsBareSuccess())
 	return verdict.Search{Read: verdict.ReadDenied, OtherMayApply: others.MayBeApplied, OtherSucceeded: others.Succeeded}
 }

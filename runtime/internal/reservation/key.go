@@ -1,5 +1,5 @@
 // Package reservation manages the lifecycle of an idempotency key. Apart from store.Transactional,
-// only [Key] modifies a record.
+// only [Key] and [Mark] modify a record.
 //
 //	absent   -- Reserve -->         held
 //	held     -- Finalize -->        final    retries get the outcome

@@ -48,9 +48,8 @@ type Search struct {
 	// change.
 	IsTransaction bool
 
-	// OtherMayApply is true if the commit has no key and this node knows of another run of it that
-	// is in progress, succeeded, or had an unknown outcome such as a 500. A node remembers tens of
-	// thousands of commits, in memory only.
+	// OtherMayApply is true if the commit has no key and the guard knows of another run of it that
+	// is in progress, succeeded, or had an unknown outcome such as a 500.
 	OtherMayApply bool
 	// OtherSucceeded is true if such a run succeeded.
 	OtherSucceeded bool
@@ -135,7 +134,7 @@ func AfterCommit(f CommitFacts) Verdict {
 	case s.Presence == InEffect:
 		return Verdict{Action: Succeed, Reason: "commit-in-effect"}
 
-	// This node saw the commit succeed, and an error would be a false failure at best. The response
+	// A node saw the commit succeed, and an error would be a false failure at best. The response
 	// omits the table, because the read may be stale or the name may now belong to a different
 	// table.
 	case f.AcceptsBareSuccess && s.OtherSucceeded && !isOtherRuledOut:
@@ -219,7 +218,7 @@ func AfterCommit(f CommitFacts) Verdict {
 		return Verdict{Action: TryLater, Reason: "table-unreadable", Message: messageUnchecked}
 	}
 
-	// Neither the tables nor this node show an earlier run. Without this rule, a client that sends
+	// Neither the tables nor the guard's records show an earlier run. Without this rule, a client that sends
 	// no keys would never learn that its table is missing or that it lacks permission.
 	return Verdict{Action: Keep, Reason: "no-sign-of-commit"}
 }

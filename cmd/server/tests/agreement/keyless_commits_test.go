@@ -30,7 +30,7 @@ func TestKeylessCommitIsRemembered(t *testing.T) {
 		"duckdb_renamed":     {duckDB, deployed.moveAway, jobToken, 200, 404},
 		"duckdb_name_reused": {duckDB, reuseName, jobToken, 200, 409},
 		"duckdb_overwritten": {duckDB, overwrite, jobToken, 200, 409},
-		"duckdb_expired":     {duckDB, nothing, "expired", 401, 401}, // it renews its token only after a 401
+		"duckdb_expired":     {duckDB, nothing, "expired", 204, 401}, // it renews its token only after a 401
 		"java_renamed":       {java, deployed.moveAway, jobToken, 500, 404},
 		"java_name_reused":   {java, reuseName, jobToken, 500, 409},
 		"java_expired":       {java, nothing, "expired", 500, 401},
