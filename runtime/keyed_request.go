@@ -71,7 +71,7 @@ func (k *keyedRequest) serveKeyed() error {
 	defer k.progress.finally(g.work.End)
 	authorized, err := g.authorize(r, state)
 	if err != nil {
-		return g.overrideRejection(r, state.op, withReason("not-authorized", err))
+		return k.reject(withReason("not-authorized", err))
 	}
 	k.setRequest(authorized)
 	if err := k.checkSetup(); err != nil {

@@ -17,21 +17,38 @@ import (
 
 // runKeylessCommit runs a keyless commit and sends the response.
 func (x *exchange) runKeylessCommit(ctx context.Context) error {
-	x.commit = recovery.CommitIDOf(x.commitTarget(), x.state.body)
+	x.commit = x.recovery().IdentifyCommit(x.commitTarget())
 	// In another request's transaction, a store call could wait for that transaction's connection.
 	if x.g.marks != nil && x.commit.Key != "" && !isInTransaction(ctx) {
-		x.mark = x.g.marks.New(x.commit.Key)
+		x.mark = x.g.marks.New(x.commit.Key, x.commit.Whole)
 	}
-	isRepeat := x.recovery().RepeatsCreation(x.awaitPermit)
-	x.caller.ReleasePermit()
-	if isRepeat {
-		x.sendRememberedSuccess()
-		return nil
-	}
+	isRepeat := x.repeatsCreation()
 	x.g.commits.Start(x.commit)
 	x.state.markRecentCommit()
-	a := x.runBuffered(ctx)
-	return x.settleAndSend(ctx, a, asKeylessCommit)
+	if isRepeat {
+		return x.settleAndSend(ctx, x.skipCreation(ctx), asKeylessCommit)
+	}
+	return x.settleAndSend(ctx, x.runBuffered(ctx), asKeylessCommit)
+}
+
+// repeatsCreation reports whether the commit has already created its table, and must not run again.
+func (x *exchange) repeatsCreation() bool {
+	if !x.recovery().MustNotRepeatCreation() || !x.awaitPermit() {
+		return false
+	}
+	defer x.caller.ReleasePermit()
+	return x.recovery().HasSucceeded()
+}
+
+// skipCreation returns what the handler would if the table still had its name. That is usually a
+// conflict, which correctCommit turns into a success, with the table if it can load one.
+func (x *exchange) skipCreation(ctx context.Context) *attempt {
+	if x.state.position.ReliesOnHooks {
+		if found := x.reconcile(ctx); found.success != nil {
+			return found.success
+		}
+	}
+	return x.failedAttempt(ctx, Errorf(http.StatusConflict, "", "This commit has already created its table"))
 }
 
 // markOutcome returns what the mark says about an attempt that commits its transaction.
@@ -45,7 +62,7 @@ func (x *exchange) markOutcome(a *attempt) store.Outcome {
 // logMarkError logs a failure to write a mark, which doesn't fail the commit.
 func (x *exchange) logMarkError(err error) {
 	if err != nil {
-		x.log().Warn("recording a commit without a key failed, so other nodes may misjudge its resend", slog.Any("cause", err))
+		x.log().Warn("marking a commit without a key failed, so other nodes may misjudge its resend", slog.Any("cause", err))
 	}
 }
 
@@ -53,24 +70,34 @@ func (x *exchange) logMarkError(err error) {
 func (x *exchange) settleKeylessCommit(a *attempt) *attempt {
 	lostRace := a.followsSuccess && a.status == http.StatusConflict // middleware failed to commit
 	mayBeApplied := a.succeeded
-	if !a.succeeded {
-		mayBeApplied = a.classify(true) == resultUnknown && !lostRace
+	if !a.succeeded && !lostRace {
+		mayBeApplied = a.classify(true) == resultUnknown && !x.stopInAuthentication(a)
 	}
 	switch {
 	case x.mark == nil:
 	case a.reportsSuccess():
 		x.logMarkError(x.mark.Succeed(x.r.Context(), x.commit.Success()))
-	case !mayBeApplied:
-		x.logMarkError(x.mark.Withdraw(x.r.Context()))
+	default:
+		x.logMarkError(x.mark.Fail(x.r.Context(), mayBeApplied))
 	}
 	x.g.commits.Finish(x.commit, recovery.CommitHistory{MayBeApplied: mayBeApplied, Succeeded: a.reportsSuccess()})
 	return x.correctCommit(a, false)
 }
 
+// stopInAuthentication reports whether a commit's context ended before the server accepted its
+// caller, and if so makes sure that it can't be applied. A timeout usually means an unknown outcome,
+// so anyone could otherwise leave a mark by hanging up.
+func (x *exchange) stopInAuthentication(a *attempt) bool {
+	if !a.timedOut || a.request == nil || !x.mayPrecedeAuthentication() || x.caller.IsAccepted() {
+		return false
+	}
+	return a.request.Revoke() || httpmsg.IsUnauthenticated(a.status)
+}
+
 // startKeyedCommit remembers a commit that may be resent without its key. Call finish after
 // responding.
 func (k *keyedRequest) startKeyedCommit() (finish func()) {
-	id := recovery.CommitIDOf(k.commitTarget(), k.state.body)
+	id := k.recovery().IdentifyCommit(k.commitTarget())
 	k.commitDigest = id.Whole
 	k.g.commits.Start(id)
 	k.state.markRecentCommit()

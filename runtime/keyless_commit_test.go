@@ -3,6 +3,7 @@ package runtime_test
 import (
 	"context"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -102,25 +103,73 @@ func TestKeylessCommitSurvivesStoreOutage(t *testing.T) {
 	})
 }
 
-func TestHangingStoreDelaysFewKeylessCommits(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		hangs := func(int64) (error, bool) { sleep(2 * time.Second); return errConnection, false }
-		s := &faultyStore{Store: newTransactionalStore(t), reserve: hangs}
-		server := newServerWithStore(t, s, respondWith(200, "{}"))
-		server.send(dataCommit(fromOldJava, 1, 0)).want(200, "{}")
-		server.send(dataCommit(fromOldJava, 2, 0)).want(200, "{}")
-		s.reserve = nil
-		sleep(5 * time.Second)
-		server.send(dataCommit(fromOldJava, 3, 0)).want(200, "{}")
-		server.send(dataCommit(fromOldJava, 4, 0)).want(200, "{}")
-		if got := s.reserves.Load(); got != 4 {
-			t.Errorf("got %d reservations, want two for the first commit, and one for each after the pause", got)
-		}
-	})
+// hangingStore is a store whose calls wait for their context while hangs is set.
+type hangingStore struct {
+	store.Exclusive
+	hangs bool
 }
 
-func TestOwnMarkIsNoOtherAttempt(t *testing.T) {
+func (s *hangingStore) wait(ctx context.Context) error {
+	if s.hangs {
+		<-ctx.Done()
+	}
+	return ctx.Err()
+}
+
+func (s *hangingStore) Reserve(ctx context.Context, claim store.Claim) (store.Reservation, error) {
+	if err := s.wait(ctx); err != nil {
+		return store.Reservation{}, err
+	}
+	return s.Exclusive.Reserve(ctx, claim)
+}
+
+func (s *hangingStore) Load(ctx context.Context, key string) (*store.Record, error) {
+	if err := s.wait(ctx); err != nil {
+		return nil, err
+	}
+	return s.Exclusive.Load(ctx, key)
+}
+
+func (s *hangingStore) Transact(ctx context.Context, claim store.Claim, mutation store.Mutation) (*store.Record, error) {
+	if err := s.wait(ctx); err != nil {
+		return nil, err
+	}
+	return s.Exclusive.Transact(ctx, claim, mutation)
+}
+
+func TestHangingStoreDelaysFewKeylessCommits(t *testing.T) {
+	t.Parallel()
+	for _, mode := range modes {
+		synctest.Test(t, func(t *testing.T) {
+			records := newTransactionalStore(t)
+			s := &hangingStore{exclusiveStore{records}, true}
+			server := newServerWithStore(t, s, respondWith(200, "{}"), withMode(mode))
+			_, other := twoNodes(t, records, mode, respondWith(200, "{}"), 401)
+			wantWithin := func(limit time.Duration, snapshot, status int) {
+				t.Helper()
+				start := time.Now()
+				wantStatus(t, "the commit", server.send(dataCommit(fromOldJava, snapshot, 0)), status)
+				if took := time.Since(start); took > limit {
+					t.Errorf("%s: commit %d took %v, want at most %v", mode, snapshot, took, limit)
+				}
+			}
+			wantWithin(4*time.Second, 1, 200)
+			wantWithin(0, 2, 200)
+			server.setHandler(failWith(runtime.Errorf(409, "", "conflict")))
+			wantWithin(time.Second/2, 3, 409)
+
+			server.setHandler(respondWith(200, "{}"))
+			s.hangs = false
+			sleep(6 * time.Second)
+			for snapshot := 4; snapshot <= 5; snapshot++ {
+				wantWithin(0, snapshot, 200)
+				wantStatus(t, "a resend after the outage", other.send(dataCommit(fromDuckDB2, snapshot, 0)), 204)
+			}
+		})
+	}
+}
+
+func TestOwnMarkIsNotAnotherAttempt(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		losesResponse := func(int64) (error, bool) { return errConnection, true }
@@ -133,16 +182,151 @@ func TestOwnMarkIsNoOtherAttempt(t *testing.T) {
 // In two-phase mode, the change may be visible long before the handler returns.
 func TestRunningKeylessCommitIsKnownToOtherNodes(t *testing.T) {
 	t.Parallel()
+	for name, test := range map[string]struct {
+		handler            runtime.Handler
+		forDuckDB, forJava int
+	}{
+		"it succeeds":            {respondWith(200, "{}"), 204, 500},
+		"its outcome is unknown": {failWith(errConnection), 500, 500},
+		"it conflicts":           {failWith(runtime.Errorf(409, "", "conflict")), 401, 401},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			slow := func(w http.ResponseWriter, r *http.Request) error {
+				sleep(5 * time.Second)
+				return test.handler(w, r)
+			}
+			first, other := twoNodes(t, newTransactionalStore(t), runtime.ModeTwoPhase, slow, 401)
+			start := time.Now()
+			running := first.sendAsync(dataCommit(fromDuckDB2, 1, 0))
+			synctest.Wait()
+			wantStatus(t, name+", Java's resend while it runs", other.send(dataCommit(fromOldJava, 1, 0)), 500)
+			wantStatus(t, name+", DuckDB's resend while it runs", other.send(dataCommit(fromDuckDB2, 1, 0)), test.forDuckDB)
+			<-running
+			wantStatus(t, name+", Java's resend afterward", other.send(dataCommit(fromOldJava, 1, 0)), test.forJava)
+			if took := time.Since(start); took > 6*time.Second {
+				t.Errorf("%s: the resends took %v, want them to end with the attempt", name, took)
+			}
+		})
+	}
+}
+
+// The first attempt then conflicts with the resend, and must not take the mark with it.
+func TestResendThatOvertakesFirstAttemptIsMarked(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		result := make(chan error)
-		first, other := twoNodes(t, newTransactionalStore(t), runtime.ModeTwoPhase, func(http.ResponseWriter, *http.Request) error { return <-result }, 401)
+		s := newTransactionalStore(t)
+		handler, started, release := blockingHandler(failWith(runtime.Errorf(409, "", "conflict")))
+		slow, rejecting := twoNodes(t, s, runtime.ModeTwoPhase, handler, 401)
+		fast, _ := twoNodes(t, s, runtime.ModeTwoPhase, respondWith(200, "{}"), 401)
 		commit := dataCommit(fromDuckDB2, 1, 0)
-		running := first.sendAsync(commit)
-		synctest.Wait()
-		wantStatus(t, "while it runs", other.send(commit), 500)
-		result <- errConnection
+		running := slow.sendAsync(commit)
+		<-started
+		fast.send(commit).want(200, "{}")
+		release()
 		<-running
-		wantStatus(t, "after an unknown outcome", other.send(commit), 500)
+		wantStatus(t, "a third attempt", rejecting.send(commit), 204)
+	})
+}
+
+func TestRejectedResendKeepsUnknownMark(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := newTransactionalStore(t)
+		first, rejecting := twoNodes(t, s, runtime.ModeTwoPhase, failWith(errConnection), 401)
+		renamed, _ := twoNodes(t, s, runtime.ModeTwoPhase, failWith(runtime.Errorf(404, "", "no such table")), 401)
+		commit := dataCommit(fromOldJava, 1, 0)
+		for i, node := range []*testServer{first, renamed, renamed, rejecting} {
+			wantStatus(t, fmt.Sprint("attempt ", i+1), node.send(commit), 500)
+		}
+	})
+}
+
+func TestMarkCoversOnlyItsOwnRequest(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		first, other := twoNodes(t, newTransactionalStore(t), runtime.ModeTransactional, respondWith(200, "{}"), 401)
+		commit := func(tenant, path, body string) request {
+			header := http.Header{"User-Agent": fromDuckDB2["User-Agent"], "X-Tenant": {tenant}}
+			return request{path: path, header: header, body: body}
+		}
+		appended := dataCommit(nil, 1, 0).body
+		first.send(commit("a", tablePath, appended)).want(200, "{}")
+		wantStatus(t, "another address", other.send(commit("a", "http://node2"+tablePath, appended)), 204)
+		wantStatus(t, "another tenant", other.send(commit("b", tablePath, appended)), 401)
+		wantStatus(t, "another table", other.send(commit("a", tablePath+"2", appended)), 401)
+
+		// These bodies have no random ID, so each may be a new request.
+		for _, body := range []string{
+			`{"requirements":[],"updates":[{"action":"set-properties","updates":{"last-step":"add-snapshot"}}]}`,
+			`{"requirements":[{"type":"assert-create"}],"updates":[]}`,
+		} {
+			first.send(commit("a", tablePath, body)).want(200, "{}")
+			wantStatus(t, body, other.send(commit("a", tablePath, body)), 401)
+		}
+	})
+}
+
+// The guard runs ahead of authentication here, so it writes the mark before the caller is rejected.
+func TestRejectedCallerLeavesNoMark(t *testing.T) {
+	t.Parallel()
+	rejectLate := func(status int, readsBody bool) http.HandlerFunc {
+		return func(w http.ResponseWriter, r *http.Request) {
+			if readsBody {
+				_, _ = io.ReadAll(r.Body)
+			}
+			sleep(2 * time.Second)
+			http.Error(w, "rejected", status)
+		}
+	}
+	lateCommit := http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		sleep(2 * time.Second)
+		if _, err := io.ReadAll(r.Body); err == nil && r.Method == http.MethodPost {
+			t.Error("a commit without a mark can still be applied")
+		}
+	})
+	for name, test := range map[string]struct {
+		server      http.Handler
+		hasDeadline bool
+	}{
+		"401 after a disconnect":          {server: rejectLate(401, false)},
+		"401 after a deadline":            {server: rejectLate(401, false), hasDeadline: true},
+		"401 after reading the body":      {server: rejectLate(401, true)},
+		"interrupted authentication":      {server: rejectLate(500, false)},
+		"authentication behind a timeout": {server: http.TimeoutHandler(lateCommit, time.Minute, "")},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newTransactionalStore(t)
+			server, other := twoNodes(t, s, runtime.ModeTwoPhase, respondWith(200, "{}"), 401)
+			server.http = runtime.Protect(test.server, server.guard)
+			commit := dataCommit(fromOldJava, 1, 0)
+			ctx, cancel := context.WithCancel(t.Context())
+			if test.hasDeadline {
+				ctx, cancel = context.WithTimeout(ctx, time.Second)
+			}
+			time.AfterFunc(3*time.Second/2, cancel)
+			commit.ctx = ctx
+			server.send(commit)
+			sleep(time.Minute)
+			wantStatus(t, name, other.send(dataCommit(fromOldJava, 1, 0)), 401)
+		})
+	}
+}
+
+// The server reads the body before it authenticates, so the guard rejects a large one itself.
+func TestLargeResendAheadOfAuthentication(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := newTransactionalStore(t)
+		first, _ := twoNodes(t, s, runtime.ModeTwoPhase, respondWith(200, "{}"), 401)
+		second, _ := twoNodes(t, s, runtime.ModeTwoPhase, respondWith(200, "{}"), 401)
+		second.http = runtime.Protect(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			_, _ = io.ReadAll(r.Body)
+			http.Error(w, "expired", http.StatusUnauthorized)
+		}), second.guard)
+		const padding = 2 << 20
+		first.send(dataCommit(fromOldJava, 1, padding)).want(200, "{}")
+		wantStatus(t, "Java's resend", second.send(dataCommit(fromOldJava, 1, padding)), 500)
+		wantStatus(t, "DuckDB's resend", second.send(dataCommit(fromDuckDB2, 1, padding)), 204)
 	})
 }
 
@@ -162,6 +346,7 @@ func TestOtherNodeConfirmsKeyedCommitToDuckDB(t *testing.T) {
 		if !confirms(commit) || confirms(dataCommit(fromDuckDB2, 2, 0)) {
 			t.Error("want a confirmation for the retry, and none for another commit with its key")
 		}
+		wantStatus(t, "a retry that Authorize rejects", other.send(commit), 204)
 	})
 }
 
@@ -178,10 +363,13 @@ func TestDuckDBDoesNotCreateTableTwice(t *testing.T) {
 		first, other := node(runtime.ModeTransactional), node(runtime.ModeTransactional)
 		withUUID := create(`{"action":"assign-uuid","uuid":"6f1c1f0e-52a4-4c0b-9d0e-3f5c8b7a9e11"}`)
 		first.send(withUUID).want(200, "{}")
-		other.send(withUUID).want(204, "")
+		other.send(withUUID).want(200, "{}")
 		other.wantRuns(0)
 
-		node(runtime.ModeTwoPhase).send(withUUID).want(200, "{}") // without Protect, the success may have been rolled back
+		unprotected := node(runtime.ModeTwoPhase) // middleware may have rolled back the success
+		unprotected.send(withUUID).want(200, "{}")
+		unprotected.wantRuns(1)
+
 		first.send(create("")).want(200, "{}")
 		other.send(create(""))
 		other.wantRuns(1)

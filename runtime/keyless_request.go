@@ -17,7 +17,7 @@ func (x *exchange) serveWithoutKey() error {
 	op := x.state.op
 	authorized, err := g.authorize(x.r, x.state)
 	if err != nil {
-		return x.rejectWithoutKey(err)
+		return x.reject(err)
 	}
 	x.setRequest(authorized)
 
@@ -104,7 +104,7 @@ func (x *exchange) runBuffered(ctx context.Context) *attempt {
 		return x.runHandler(ctx, x.handler)
 	}
 	if !x.awaitPermit() {
-		x.mark = nil // nor may the failure be checked against the store
+		x.mark = nil // without a permit, checking the failure must not read the store either
 		return x.failedAttempt(ctx, unavailableError("client-disconnected", "The request was not executed", nil))
 	}
 	defer x.caller.ReleasePermit()

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"net/http"
 	"sync/atomic"
 
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
@@ -44,20 +45,34 @@ func (c *Caller) IsLarge() bool {
 // Body records whether the server has started to read a request body.
 type Body struct {
 	io.Reader
-	wasRead atomic.Bool
-	permit  *permit
+	state  atomic.Int32
+	permit *permit
 }
+
+// The states of a Body.
+const (
+	bodyUnread = iota
+	bodyRead
+	bodyRevoked
+)
 
 // WithheldBody returns a body whose Read fails.
 func WithheldBody() *Body { return &Body{Reader: failingReader{errBodyWithheld}} }
 
 // WasRead reports whether the server has called Read.
-func (b *Body) WasRead() bool { return b.wasRead.Load() }
+func (b *Body) WasRead() bool { return b.state.Load() == bodyRead }
+
+// Revoke reports whether the body is unread, and if so makes every Read fail. Behind timeout
+// middleware, the server may still be working on a request after its response.
+func (b *Body) Revoke() bool { return b.state.CompareAndSwap(bodyUnread, bodyRevoked) }
 
 // Read implements io.Reader.
 func (b *Body) Read(p []byte) (int, error) {
-	if !b.wasRead.Swap(true) {
+	if b.state.CompareAndSwap(bodyUnread, bodyRead) {
 		b.permit.release()
+	}
+	if !b.WasRead() {
+		return 0, http.ErrBodyReadAfterClose
 	}
 	return b.Reader.Read(p)
 }

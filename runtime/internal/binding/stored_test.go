@@ -65,9 +65,12 @@ func TestUnknownHashVersionIsAnError(t *testing.T) {
 func TestStoredDigests(t *testing.T) {
 	r := newRequest(tables, "").HTTP
 	r.Header.Set("Polaris-Realm", "alice")
+	commit := binding.NewCommitHash(tables + "/t?")
+	commit.Write([]byte(storedBody))
 	for _, c := range []struct{ name, got, want string }{
 		{"Digest", binding.Digest("key", "ab", "c"), "cf3fbc6390dfc52e3ff10639"},
 		{"DeriveKey", binding.DeriveKey("alice", "order-1234"), "7f989356-98c2-8592-ede1-15a3b8d594dd"},
+		{"CommitHash", commit.Key(), "15b7fe2e-aa85-8839-eae0-f9454d8dab78"},
 		{"Tenant", binding.Tenant(r, []string{"x-org"}), " tenant=Polaris-Realm=2bd806c97f0e00af1a1fc332&X-Org=e3b0c44298fc1c149afbf4c8"},
 	} {
 		if c.got != c.want {

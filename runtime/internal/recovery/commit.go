@@ -40,7 +40,7 @@ func (r *Recovery) CheckCommit(a Attempt, isFirst bool) Decision {
 				return r.searchForRejectedCaller(a)
 			}
 			if r.Position.ReliesOnHooks {
-				return r.searchMemory(a)
+				return r.searchAttempts(a)
 			}
 			found, table = r.searchCommit(a)
 			return found
@@ -51,8 +51,7 @@ func (r *Recovery) CheckCommit(a Attempt, isFirst bool) Decision {
 	}
 	// A known success is better than a 401, because the client may have no secret for a new token.
 	if httpmsg.IsUnauthenticated(a.Status) && facts.AcceptsBareSuccess && !facts.DeletesAfterExpiredToken {
-		others, _ := r.otherAttempts(a, false)
-		facts.DeletesAfterExpiredToken = others.Succeeded
+		facts.DeletesAfterExpiredToken = r.HasSucceeded()
 	}
 
 	d := Decision{Verdict: verdict.AfterCommit(facts)}
@@ -65,18 +64,17 @@ func (r *Recovery) CheckCommit(a Attempt, isFirst bool) Decision {
 	return d
 }
 
-// RepeatsCreation reports whether a keyless commit has already created its table, and its client
-// accepts a bare success. No requirement stops a rerun once the table has been renamed, and the two
-// tables would share their files. It calls awaitPermit before it reads the store.
-func (r *Recovery) RepeatsCreation(awaitPermit func() bool) bool {
+// MustNotRepeatCreation reports whether a keyless commit creates a table, and must not run
+// again if it HasSucceeded. No requirement stops a rerun once the table has been renamed, and the two
+// tables would share their files. Only a client that needs no table can then get its success.
+func (r *Recovery) MustNotRepeatCreation() bool {
 	seesRollbacks := r.Position.IsProtected || r.Settings.IsTransactional // or middleware may have undone a success
-	if !seesRollbacks || !r.engine().AcceptsBareSuccess() || !bytes.Contains(r.Body, []byte(`"assert-create"`)) {
-		return false
-	}
-	// Without a UUID or a snapshot, the same body may follow a drop.
-	if request := r.parseCommit(); request == nil || !request.IsRecognizable() || !awaitPermit() {
-		return false
-	}
+	isCreation := r.Commit != CommitID{} && bytes.Contains(r.Body, []byte(`"assert-create"`))
+	return seesRollbacks && isCreation && r.engine().AcceptsBareSuccess()
+}
+
+// HasSucceeded reports whether any node saw another attempt of a keyless commit succeed.
+func (r *Recovery) HasSucceeded() bool {
 	others, _ := r.otherAttempts(Attempt{}, false)
 	return others.Succeeded
 }
@@ -107,7 +105,7 @@ func (r *Recovery) searchCommit(a Attempt) (verdict.Search, httpmsg.Object) {
 	if state.request == nil {
 		state = r.findCommit(request)
 	}
-	others, hasWaited := r.otherAttempts(a, !state.InEffect && r.engine().DeletesAfterAnyError())
+	others, hasWaited := r.otherAttempts(a, !state.InEffect && r.engine().AcceptsBareSuccess())
 	if hasWaited {
 		state = r.findCommit(request)
 	}
@@ -136,15 +134,15 @@ func (r *Recovery) searchCommit(a Attempt) (verdict.Search, httpmsg.Object) {
 	}, state.last.Object
 }
 
-// searchMemory replaces searchCommit on a server that gets no subrequests. It cannot ask
+// searchAttempts replaces searchCommit on a server that gets no subrequests. It cannot ask
 // Config.Reconcile, which may identify attempts by their keys and would miss a keyless commit.
-func (r *Recovery) searchMemory(a Attempt) verdict.Search {
+func (r *Recovery) searchAttempts(a Attempt) verdict.Search {
 	request := r.parseCommit()
 	if request == nil || !request.IsRecognizable() {
 		return verdict.Search{Presence: verdict.Unrecognizable}
 	}
 	// A conflict is confirmed only when all concurrent attempts have failed too.
-	others, _ := r.otherAttempts(a, r.engine().DeletesAfterAnyError() || a.Status == http.StatusConflict)
+	others, _ := r.otherAttempts(a, r.engine().AcceptsBareSuccess() || a.Status == http.StatusConflict)
 	return verdict.Search{Read: verdict.ReadUnsupported, OtherMayApply: others.MayBeApplied, OtherSucceeded: others.Succeeded}
 }
 

@@ -2,15 +2,10 @@ package recovery
 
 import (
 	"context"
-	"net/http"
 	"sync"
 	"time"
 
 	"github.com/onceberg/onceberg/internal/wait"
-	"github.com/onceberg/onceberg/runtime/internal/admission"
-	"github.com/onceberg/onceberg/runtime/internal/binding"
-	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
-	"github.com/onceberg/onceberg/runtime/internal/outcome"
 	"github.com/onceberg/onceberg/store"
 )
 
@@ -29,38 +24,13 @@ type RecentCommits struct {
 // Marks reads the records of all nodes' commits; see reservation.Marks.
 type Marks interface {
 	Load(ctx context.Context, key string) (*store.Record, error)
-	Await(ctx context.Context, record *store.Record) *store.Record
+	Await(ctx context.Context, held *store.Record) *store.Record
 }
 
 const maxRecentCommits = 1 << 15
 
-// CommitID holds hashes of a commit's URL and body. Zero means no commit.
-type CommitID struct {
-	// Key covers only as much of the body as the guard reads for a rejected caller, so two large
-	// commits may share it. Whole covers all of it.
-	Key, Whole string
-}
-
 // CommitHistory summarizes the results of a commit's attempts.
 type CommitHistory struct{ MayBeApplied, Succeeded bool }
-
-// CommitIDOf returns the ID of a commit, or zero if the same body may be a new request. target
-// identifies its URL and tenant.
-func CommitIDOf(target string, body []byte) CommitID {
-	if !mayHaveRandomIDs(body) {
-		return CommitID{}
-	}
-	hash := binding.NewCommitHash(target)
-	end := min(len(body), admission.MaxAnonymousBody)
-	_, _ = hash.Write(body[:end])
-	key := hash.Key()
-	_, _ = hash.Write(body[end:])
-	return CommitID{Key: key, Whole: hash.Key()}
-}
-
-// RouteID returns an ID shared by all in-flight commits to a path. It is for the outer layer, which
-// doesn't read the body.
-func RouteID(r *http.Request) CommitID { return CommitID{Key: r.URL.Path} }
 
 // Start records that a commit is running. The caller must call Finish with its result.
 func (c *RecentCommits) Start(id CommitID) { c.running.add(id.Key, 1) }
@@ -69,9 +39,12 @@ func (c *RecentCommits) Start(id CommitID) { c.running.add(id.Key, 1) }
 func (c *RecentCommits) Finish(id CommitID, result CommitHistory) {
 	// Decrement last, so that remembered always sees the attempt as either running or finished.
 	defer c.running.add(id.Key, -1)
-	if !result.MayBeApplied {
-		return
+	if result.MayBeApplied {
+		c.remember(id, result)
 	}
+}
+
+func (c *RecentCommits) remember(id CommitID, result CommitHistory) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.newer == nil || len(c.newer) >= maxRecentCommits {
@@ -126,17 +99,10 @@ func (c *RecentCommits) others(ctx context.Context, marks Marks, id CommitID, sh
 	if shouldWait && record != nil && !record.Final() && !record.LeaseExpired {
 		record, hasWaited = marks.Await(ctx, record), true
 	}
-	return CommitHistory{MayBeApplied: history.MayBeApplied || record != nil, Succeeded: id.succeededIn(record)}, hasWaited, err
-}
-
-// succeededIn reports whether record, which may be nil, holds a success of this very commit.
-func (id CommitID) succeededIn(record *store.Record) bool {
-	return record != nil && record.Final() && httpmsg.IsSuccess(record.Outcome.Status) && outcome.NoteOf(record.Outcome).Commit == id.Whole
-}
-
-// Success returns the outcome that marks the commit as applied.
-func (id CommitID) Success() store.Outcome {
-	o := outcome.New(http.StatusNoContent, http.Header{})
-	outcome.Note{Commit: id.Whole}.AddTo(o)
-	return *o
+	history.MayBeApplied = history.MayBeApplied || record != nil
+	history.Succeeded = id.succeededIn(record)
+	if history.Succeeded {
+		c.remember(id, history) // the request may ask again, and the store may fail by then
+	}
+	return history, hasWaited, err
 }

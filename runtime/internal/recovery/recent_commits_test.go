@@ -22,7 +22,7 @@ func (c *catalog) receiveKeyless(engine, operationID, body string) *recovery.Rec
 	r := c.receive(operationID, body)
 	r.HTTP.Header.Set("User-Agent", engine)
 	r.HasKey = false
-	r.Commit = recovery.CommitIDOf(table, r.Body)
+	r.Commit = r.IdentifyCommit(table)
 	r.Commits.MaxWait = time.Minute
 	return r
 }

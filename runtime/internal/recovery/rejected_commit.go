@@ -63,8 +63,9 @@ func (c *RecentCommits) earlierAttempts(ctx context.Context, rejected RefusedCom
 	}
 	// Read errors can be ignored, because a truncated body hashes to a different ID.
 	start, _ := io.ReadAll(io.LimitReader(body, admission.MaxSmallRequest))
-	if len(start) == 0 || len(start) < admission.MaxSmallRequest && !mayHaveRandomIDs(start) {
-		return CommitHistory{}
+	isWhole := len(start) < admission.MaxSmallRequest
+	if len(start) == 0 || isWhole && !mayHaveRandomIDs(start) {
+		return CommitHistory{} // this spares the store
 	}
 	hash := binding.NewCommitHash(rejected.Target)
 	size, _ := io.Copy(hash, io.LimitReader(io.MultiReader(bytes.NewReader(start), body), admission.MaxAnonymousBody))
@@ -77,25 +78,21 @@ func (c *RecentCommits) earlierAttempts(ctx context.Context, rejected RefusedCom
 	return earlier
 }
 
+// history returns what this node and the store know about the rejected commit id.
 func (c *RecentCommits) history(ctx context.Context, rejected RefusedCommit, id CommitID, shouldWait bool) CommitHistory {
 	if !rejected.HasKey {
 		history, _, err := c.others(ctx, rejected.Marks, id, shouldWait)
 		history.MayBeApplied = history.MayBeApplied || err != nil
 		return history
 	}
+
+	// A keyed commit has no mark, but its record names the commit too.
 	history, _, _ := c.others(ctx, nil, id, shouldWait)
 	if history.Succeeded || rejected.Marks == nil || rejected.Key == "" {
 		return history
 	}
 	record, _ := rejected.Marks.Load(ctx, rejected.Key) // the guard checks a key's record again, and reports the error
 	return CommitHistory{MayBeApplied: history.MayBeApplied || record != nil, Succeeded: id.succeededIn(record)}
-}
-
-// mayHaveRandomIDs reports whether a commit may add a snapshot or create a table, in which case an
-// identical body must be a retry. It doesn't parse the body, and assumes so of a compressed one.
-func mayHaveRandomIDs(body []byte) bool {
-	isCompressed := !bytes.HasPrefix(bytes.TrimSpace(body), []byte("{"))
-	return isCompressed || bytes.Contains(body, []byte(`"add-snapshot"`)) || bytes.Contains(body, []byte(`"assert-create"`))
 }
 
 // searchForRejectedCaller replaces searchCommit when the server has rejected the caller.

@@ -48,7 +48,7 @@ func TraitsOf(method string, rule *iceberg.Rule, status int, position entry.Posi
 }
 
 // isCheckedCommit reports whether a request is a table commit that recovery can search for, either
-// with subrequests or in this node's memory.
+// with subrequests or among the known attempts.
 func isCheckedCommit(rule *iceberg.Rule, position entry.Position) bool {
 	canSearch := position.Entry != nil || position.ReliesOnHooks
 	return rule != nil && rule.Effect == iceberg.Commit && canSearch

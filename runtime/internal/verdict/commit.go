@@ -218,8 +218,8 @@ func AfterCommit(f CommitFacts) Verdict {
 		return Verdict{Action: TryLater, Reason: "table-unreadable", Message: messageUnchecked}
 	}
 
-	// Neither the tables nor the guard's records show an earlier run. Without this rule, a client that sends
-	// no keys would never learn that its table is missing or that it lacks permission.
+	// Neither the tables nor the guard's records show an earlier run. Without this rule, a client that
+	// sends no keys would never learn that its table is missing or that it lacks permission.
 	return Verdict{Action: Keep, Reason: "no-sign-of-commit"}
 }
 

@@ -1,0 +1,68 @@
+package recovery
+
+import (
+	"bytes"
+	"net/http"
+
+	"github.com/onceberg/onceberg/runtime/internal/admission"
+	"github.com/onceberg/onceberg/runtime/internal/binding"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/outcome"
+	"github.com/onceberg/onceberg/store"
+)
+
+// CommitID holds hashes of a commit's URL and body. Zero means no commit.
+type CommitID struct {
+	// Key covers only as much of the body as the guard reads for a rejected caller, so two large
+	// commits may share it. Whole covers all of it.
+	Key, Whole string
+}
+
+// IdentifyCommit returns the ID of the request's commit, or zero if the same body may be a new
+// request, such as a creation without a UUID that follows a drop. A body that can't be parsed may
+// still have files to protect. For target, see CommitIDOf.
+func (r *Recovery) IdentifyCommit(target string) CommitID {
+	if !mayHaveRandomIDs(r.Body) {
+		return CommitID{}
+	}
+	if request := r.parseCommit(); request != nil && !request.IsRecognizable() {
+		return CommitID{}
+	}
+	return CommitIDOf(target, r.Body)
+}
+
+// mayHaveRandomIDs reports whether a commit may add a snapshot or create a table, in which case an
+// identical body must be a retry. It doesn't parse the body, and assumes so of a compressed one.
+func mayHaveRandomIDs(body []byte) bool {
+	isCompressed := !bytes.HasPrefix(bytes.TrimSpace(body), []byte("{"))
+	return isCompressed || bytes.Contains(body, []byte(`"add-snapshot"`)) || bytes.Contains(body, []byte(`"assert-create"`))
+}
+
+// CommitIDOf returns the ID of a commit. target identifies its URL and tenant.
+func CommitIDOf(target string, body []byte) CommitID {
+	hash := binding.NewCommitHash(target)
+	end := min(len(body), admission.MaxAnonymousBody)
+	_, _ = hash.Write(body[:end])
+	key := hash.Key()
+	_, _ = hash.Write(body[end:])
+	return CommitID{Key: key, Whole: hash.Key()}
+}
+
+// RouteID returns an ID shared by all in-flight commits to a path. It is for the outer layer, which
+// doesn't read the body.
+func RouteID(r *http.Request) CommitID { return CommitID{Key: r.URL.Path} }
+
+// Success returns the outcome that marks the commit as applied.
+func (id CommitID) Success() store.Outcome {
+	o := outcome.New(http.StatusNoContent, http.Header{})
+	outcome.Note{Commit: id.Whole}.AddTo(o)
+	return *o
+}
+
+// succeededIn reports whether record, which may be nil, holds a success of this very commit.
+func (id CommitID) succeededIn(record *store.Record) bool {
+	if record == nil || !record.Final() {
+		return false
+	}
+	return httpmsg.IsSuccess(record.Outcome.Status) && outcome.NoteOf(record.Outcome).Commit == id.Whole
+}
