@@ -85,7 +85,7 @@ func (parts countsByPart) add(c cell) {
 
 // ranDefaultSelection reports whether the selected parts ran exactly their default cells.
 func (n *tally) ranDefaultSelection(rows []row) bool {
-	if *runAll || *onlyCells != "" || selectedShare() != 1 {
+	if *runAll || *onlyCells != "" || *onlyNode != "" || selectedShare() != 1 {
 		return false
 	}
 	return n.run == countCells(rows) // -run and -skip can leave out rows
@@ -168,7 +168,7 @@ func TestDocumentedCounts(t *testing.T) {
 // TestReadmeSetupIsUnharmed backs the claim in docs/testing.md that no limit affects current Java
 // clients in the README's setup.
 func TestReadmeSetupIsUnharmed(t *testing.T) {
-	if selectedShare() != 1 || *runAll || *onlyCells != "" || *onlyParts != "" {
+	if selectedShare() != 1 || *runAll || *onlyCells != "" || *onlyParts != "" || *onlyNode != "" {
 		t.Skip("runs with the default selection, as in the library job")
 	}
 	slog.SetDefault(noLog)

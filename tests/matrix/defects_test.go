@@ -76,7 +76,7 @@ func TestDefectsAreFound(t *testing.T) {
 			if e.client != nil {
 				client = goProgram
 			}
-			got := e.deploy(t, defaults, e.backends[0]).run(scenario{operations[0], client, bug, noEvent})
+			got := e.deploy(t, defaults, e.backends[0]).run(scenario{operations[0], client, bug, noEvent, sameNode})
 			if got.harm&defect == 0 {
 				t.Errorf("%s: harm %v, want a defect", e.name, got.harm)
 			}

@@ -3,9 +3,9 @@
 // could have saved. docs/testing.md counts the cells that those limits leave harmed. Start
 // reading at TestMatrix, then deployment.run in verdict_test.go.
 //
-// Each test case is a cell, whose name has seven components:
+// Each test case is a cell, whose name has these components:
 //
-//	entry point/setup/backend/operation/client/fault/event before the retry
+//	entry point/setup/backend/operation/client/fault/event before the retry[/node]
 //
 // The catalog is unaware of onceberg, and the clients model the retry and cleanup behavior of real
 // engines. The verdict compares the catalog's final state with what the client reported and which
@@ -38,10 +38,12 @@
 //     concurrent writer commits or changes the name; the first read fails; a short outage; the
 //     object never loads. To save time, the default selection combines these with status 500 but
 //     not with 502, 503 or 504.
+//   - Node that gets the retries: the same one, which the name omits; "other-node"; or "restarted",
+//     a new process. Nodes share only the records and the catalog.
 //
 // # Setups
 //
-//   - defaults: a zero runtime.Config and the memory store, so the guard runs in two-phase mode.
+//   - defaults: a zero runtime.Config and a shared store, so the guard runs in two-phase mode.
 //   - transactional: transactional mode.
 //   - authorize: Config.Authorize checks permissions, after authentication calls WithPrincipal.
 //   - hooks: the catalog server's hooks, namely Authorize, Reconcile, Replay, Durable and Observer.
@@ -58,12 +60,13 @@
 //
 // Without -scale, the first command runs the selection of make test, and -v adds counts. Scale 0.2
 // is the core job's selection, 1 is the default selection, and 10 has ten times as many cells.
-// Scale 10 passes too, but no CI job runs it. Some cells outside these samples fail, for the reasons
-// in docs/testing.md.
+// No CI job runs a larger scale, and some cells outside the default selection fail, for the reasons in
+// docs/testing.md. The selected cells take turns with the three nodes, unless -node names one.
 //
 //	go test ./tests/matrix -v
 //	go test ./tests/matrix -v -scale 0.2
 //	go test ./tests/matrix -v -scale 1
+//	go test ./tests/matrix -v -scale 1 -node restarted
 //	go test ./tests/matrix -v -scale 10
 //	go test ./tests/matrix -v -all -timeout 8h
 //	go test ./tests/matrix -run TestMatrix -parts transaction,purge,missing,rollout
@@ -86,12 +89,13 @@
 //   - rollout: one node has the guard and another doesn't; see rollout_test.go.
 //   - distance: authentication takes 300 ms and each load 1.5 s; see latency_test.go.
 //   - quiet: with the same latency, the client disconnects and the middleware writes no response.
-//   - old-java: models of Java 1.6 and 1.9.2 commit through the proxy and to generated handlers;
-//     see old_java_test.go.
+//   - old-java: models of Java 1.6 and 1.9.2 commit through the proxy, to generated handlers and
+//     to a server wired like the catalog server; see old_java_test.go.
 //   - registered: commits with an action or a requirement that onceberg doesn't know; see
 //     registered_test.go.
-//   - new-clients: models of DuckDB 2.0, of PyIceberg with keys and retries, and of an unknown
-//     client that deletes its files after any 4xx; see new_clients_test.go.
+//   - new-clients: models of DuckDB 2.0 with and without a client secret, of PyIceberg with keys
+//     and retries, and of an unknown client that deletes its files after any 4xx; see
+//     new_clients_test.go.
 //
 // The core job runs a fifth of the default selection, which still covers every value of every axis
 // in each setup that allows it, and -short runs a sample of that. Under the race detector, a
@@ -111,7 +115,7 @@
 //	go test ./tests/matrix -run TestMatrix -update
 //
 // With the default selection, TestReadmeSetupIsUnharmed also runs every cell of the README's setup
-// for Java 1.11 and 1.12, and accepts no limit. The figures in docs/testing.md for that setup's other
+// for Java 1.11 and 1.12, on all three nodes, and accepts no limit. The figures in docs/testing.md for that setup's other
 // clients include appends and overwrites by Java 1.6 and 1.9.2.
 //
 // # Other specs

@@ -61,7 +61,7 @@ var entriesBehindAuth = func() (all []*entry) {
 // TestMissingTableIsReplayed checks that the retry gets the stored 404, whereas TestMatrix would
 // also accept "state unknown".
 func TestMissingTableIsReplayed(t *testing.T) {
-	s := scenario{dropMissing, engines[0], find(faults, func(f *fault) bool { return f.name == "lost-after" }), nameTaken}
+	s := scenario{dropMissing, engines[0], find(faults, func(f *fault) bool { return f.name == "lost-after" }), nameTaken, sameNode}
 	for _, e := range entriesBehindAuth {
 		synctest.Test(t, func(t *testing.T) {
 			got := e.deploy(t, defaults, e.backends[0]).run(s)

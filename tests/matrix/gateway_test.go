@@ -76,7 +76,7 @@ func (x exchange) forward() *httptest.ResponseRecorder {
 	token, key := r.Header.Get("Authorization"), r.Header.Get("Idempotency-Key")
 	permitted := x.checkToken(token).status == 0 && x.canAccessObject()
 	x.logf("  server gets %s %s, %q, key %q", r.Method, r.URL, token, key)
-	n, response, isComplete := x.server.liveNode(x.goesToOldNode()), httptest.NewRecorder(), make(chan bool, 1)
+	n, response, isComplete := x.pickNode(), httptest.NewRecorder(), make(chan bool, 1)
 	r = r.WithContext(context.WithValue(r.Context(), http.ServerContextKey, &http.Server{Handler: n.handler}))
 	number := x.traceRequest(r)
 	if x.server.backend.hasTransactions() {

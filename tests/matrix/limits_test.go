@@ -91,7 +91,7 @@ var limits = []*limit{
 		harm:    filesLost,
 		witness: "echo4/defaults/router-bare/transaction/java1.11/half-transaction/renamed",
 		covers: func(c cell) bool {
-			return c.fault.name == "half-transaction" && (c.entry.needsHooks && c.ours.hasKey || c.readsLag() || oneOf(c.event.name, "name-reused renamed"))
+			return c.fault.name == "half-transaction" && (c.entry.needsHooks || c.readsLag() || oneOf(c.event.name, "name-reused renamed"))
 		},
 	},
 	{
@@ -153,7 +153,7 @@ var limits = []*limit{
 		harm:   blocked, mayExceedControl: true,
 		witness: "proxy-keys/defaults/memory/set-properties/pyiceberg/gateway-repeats-after/token-expires",
 		covers: func(c cell) bool {
-			return c.entry.name == "proxy-keys" && c.scenario.String() == "set-properties/pyiceberg/gateway-repeats-after/token-expires"
+			return c.entry.name == "proxy-keys" && c.on(sameNode).String() == "set-properties/pyiceberg/gateway-repeats-after/token-expires"
 		},
 	},
 	{
@@ -234,12 +234,12 @@ var limits = []*limit{
 		},
 	},
 	{
-		reason: "hooks replace the guard's reads, so the 409 of an applied commit becomes an unknown state; " +
-			"PyIceberg would recover from that 409, but only while a load still shows its snapshot",
+		reason: "hooks replace the guard's reads, so the 409 of a commit that may be applied becomes an unknown state; " +
+			"PyIceberg and old Java would recover from that 409, but only while a load still shows its snapshot",
 		harm: blocked, mayExceedControl: true,
 		witness: "routes/hooks/router-bare/first-append/pyiceberg/gateway-repeats-after/nothing",
 		covers: func(c cell) bool {
-			return c.entry.needsHooks && c.engine.name == "pyiceberg" && c.fault.name == "gateway-repeats-after"
+			return c.entry.needsHooks && (c.isOldJava() || c.engine.name == "pyiceberg" && c.fault.name == "gateway-repeats-after")
 		},
 	},
 	{
@@ -249,6 +249,14 @@ var limits = []*limit{
 		covers: func(c cell) bool {
 			isRejected := oneOf(c.event.name, "token-expires right-revoked")
 			return c.isOldJava() && !c.entry.isProxy && c.fault.name == "slow-login-before" && isRejected
+		},
+	},
+	{
+		reason:  "DuckDB 1.5 resends after a gateway's 504 and is rejected by another node, while its first attempt is still in authentication",
+		harm:    filesLost,
+		witness: "echo5/transactional/pre-stock/transaction/duckdb/slow-login-before/right-revoked/other-node",
+		covers: func(c cell) bool {
+			return c.engine == duckDB && c.node != sameNode && c.fault.name == "slow-login-before" && c.event.name == "right-revoked"
 		},
 	},
 	{
@@ -311,20 +319,11 @@ var limits = []*limit{
 		},
 	},
 	{
-		reason:  "DuckDB 2.0 resends without a key to a restarted node, which neither remembers the commit nor finds it in a table",
-		harm:    filesLost,
-		witness: "echo5/defaults/pre-gzip/transaction/duckdb2/crash-after/token-expires",
-		covers: func(c cell) bool {
-			isHidden := c.entry.needsHooks || oneOf(c.event.name, "token-expires right-revoked name-reused renamed")
-			return c.engine == duckDB2 && !c.entry.isProxy && c.fault.name == "crash-after" && isHidden
-		},
-	},
-	{
 		reason: "the guard answers a panic with 500, as recovery middleware would; DuckDB 2.0 resends a POST only if the connection breaks",
 		harm:   blocked, mayExceedControl: true,
 		witness: "echo4-first/transactional/handler-bare/create-namespace/duckdb2/panic-after/stranger-retries",
 		covers: func(c cell) bool {
-			return c.engine == duckDB2 && !c.backend.isStock && oneOf(c.fault.name, "panic-before panic-after")
+			return c.isDuckDB2() && !c.backend.isStock && oneOf(c.fault.name, "panic-before panic-after")
 		},
 	},
 	{
@@ -333,15 +332,17 @@ var limits = []*limit{
 		witness: "register/defaults/router-limited/drop-table/unknown/crash-before/nothing",
 		covers: func(c cell) bool {
 			isHeld := oneOf(c.fault.name, "crash-before crash-after deadline-before")
-			return slices.Contains(newClients, c.engine) && c.ours.hasKey && isHeld && (c.ours.last.isTimeout || c.ours.last.is(503))
+			return (slices.Contains(newClients, c.engine) || c.isDuckDB2()) && c.ours.hasKey && isHeld && (c.ours.last.isTimeout || c.ours.last.is(503))
 		},
 	},
 	{
-		reason: "Authorize denies the proxy's keyed retry after the permission is revoked; only DuckDB's keyless resend gets the remembered success",
-		harm:   blocked, mayExceedControl: true,
-		witness: "proxy-keys/authorize/memory/transaction/duckdb2/lost-after/right-revoked",
+		reason: "DuckDB 2.0's token expires after an attempt with an unknown outcome; it would renew after a 401, " +
+			"but looks the same as without a secret, when it would delete its files or give up on a request that may be applied",
+		harm: blocked, mayExceedControl: true,
+		witness: "echo4-first/defaults/group-stock/first-append/duckdb2-secret/crash-before/token-expires/other-node",
 		covers: func(c cell) bool {
-			return c.entry.name == "proxy-keys" && c.engine == duckDB2 && c.op.addsFile && c.event.name == "right-revoked"
+			isUnknown := c.entry.isProxy || !c.setup.isTransactional
+			return c.engine == duckDB2WithSecret && isUnknown && oneOf(c.fault.name, "crash-before crash-after lost-before")
 		},
 	},
 	{

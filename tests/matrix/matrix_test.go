@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"path"
 	"regexp"
 	"runtime/debug"
 	"slices"
@@ -21,6 +22,7 @@ var (
 	scale          = flag.Float64("scale", 1, "run this many times the cells of the default selection")
 	onlyCells      = flag.String("cells", "", "run the cells whose names match this regular `expression`")
 	onlyParts      = flag.String("parts", "", "run only these `parts`, separated by commas: base, transaction, purge, missing, mount, routes, rollout, distance, quiet, old-java, registered, new-clients")
+	onlyNode       = flag.String("node", "", "send the retries of every selected cell to this `node`: same, other-node or restarted")
 	showSteps      = flag.Bool("steps", false, "print the requests of each cell and of its control")
 	listCells      = flag.Bool("each", false, "print each cell that fails or has a limit")
 	transcriptFile = flag.String("transcript", "", "write the responses and the counts of each cell to this `file`")
@@ -33,10 +35,11 @@ type scenario struct {
 	engine *engine
 	fault  *fault
 	event  *event
+	node   retryNode
 }
 
 func (s scenario) String() string {
-	return s.op.name + "/" + s.engine.name + "/" + s.fault.name + "/" + s.event.name
+	return path.Join(s.op.name, s.engine.name, s.fault.name, s.event.name, string(s.node))
 }
 
 type cell struct {
@@ -76,6 +79,9 @@ func TestMatrix(t *testing.T) {
 		if !slices.ContainsFunc(families, func(f family) bool { return f.part == part }) {
 			t.Fatalf("-parts: unknown part %q", part)
 		}
+	}
+	if len(selectedNodes()) == 0 {
+		t.Fatalf("-node: unknown node %q", *onlyNode)
 	}
 	var rows []row
 	rows, counts.total = selectRows(pattern, selectedShare())

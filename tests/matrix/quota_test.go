@@ -23,7 +23,6 @@ const oneTimeHeader = "X-One-Time-Token"
 // meter tracks a node's quota.
 type meter struct {
 	mu     sync.Mutex
-	issued int
 	slots  int
 	tokens map[string]bool
 }
@@ -38,8 +37,8 @@ func (n *node) withQuota(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !runtime.IsGuardRequest(r.Context()) {
 			m.mu.Lock()
-			m.issued, m.slots = m.issued+1, m.slots+1
-			if token := fmt.Sprint(m.issued); n.backend.quota == oneTimeTokens {
+			m.slots++
+			if token := fmt.Sprint(n.issuedTokens.Add(1)); n.backend.quota == oneTimeTokens {
 				m.tokens[token] = true
 				r.Header.Set(oneTimeHeader, token)
 			}

@@ -46,13 +46,16 @@ func runCell(t *testing.T, name string) result {
 
 func findCell(t *testing.T, name string) cell {
 	parts := strings.Split(name, "/")
-	if len(parts) != 7 {
-		t.Fatalf("cell %s: want entry/setup/backend/operation/client/fault/event", name)
+	if len(parts) == 7 {
+		parts = append(parts, string(sameNode))
+	}
+	if len(parts) != 8 || !slices.Contains(retryNodes, retryNode(parts[7])) {
+		t.Fatalf("cell %s: want entry/setup/backend/operation/client/fault/event[/node]", name)
 	}
 	allFaults := slices.Concat(faults, transactionFaults, slowFailures, []*fault{disconnectInLogin})
 	s := find(setups, func(s *setup) bool { return s.name == parts[1] })
 	op := find(slices.Concat([]*operation{purge, dropMissing}, operations, registeredOperations), func(op *operation) bool { return op.name == parts[3] })
-	client := find(slices.Concat(engines, oldJavaEngines, newClients, []*engine{goProgram}), func(e *engine) bool { return e.name == parts[4] })
+	client := find(slices.Concat(engines, oldJavaEngines, newClients, []*engine{duckDB2WithSecret, goProgram}), func(e *engine) bool { return e.name == parts[4] })
 	injected := find(allFaults, func(f *fault) bool { return f.name == parts[5] })
 	ev := find(append([]*event{nameTaken}, events...), func(e *event) bool { return e.name == parts[6] })
 	switch {
@@ -71,7 +74,7 @@ func findCell(t *testing.T, name string) cell {
 	for _, f := range families {
 		for _, r := range f.rows(s) {
 			if r.entry.name == parts[0] && r.backend.name == parts[2] {
-				return cell{entry: r.entry, setup: s, backend: r.backend, scenario: scenario{op, client, injected, ev}}
+				return cell{entry: r.entry, setup: s, backend: r.backend, scenario: scenario{op, client, injected, ev, retryNode(parts[7])}}
 			}
 		}
 	}

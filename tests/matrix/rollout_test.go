@@ -22,16 +22,11 @@ const (
 	allRetries   requests = "retry"
 )
 
-// goesToOldNode reports whether the gateway routes a request to the node without the guard. Reads
-// always go to the new node, so the client sees the key lifetime if any node advertises it.
-func (x exchange) goesToOldNode() bool {
-	gets := x.server.backend.rollout.oldNodeGets
-	if gets == noRequest || x.request.Method == "GET" {
-		return false
-	}
-	var isFirst bool
-	x.locked(func() { isFirst, x.forwardedMutations = x.forwardedMutations == 0, x.forwardedMutations+1 })
-	return isFirst == (gets == firstAttempt)
+// goesToOldNode reports whether the gateway routes a mutation's nth attempt to the node without the
+// guard. Reads always go to the new node, so the client sees the key lifetime if any node
+// advertises it.
+func (r rollout) goesToOldNode(n int) bool {
+	return r.oldNodeGets == firstAttempt && n == 1 || r.oldNodeGets == allRetries && n > 1
 }
 
 // rolloutBackends returns backends such as mixed-retry-stock, named for the requests that the old

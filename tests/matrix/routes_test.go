@@ -16,8 +16,8 @@ var routesEntries = []*entry{{
 	backends: []backend{{name: "router-bare", auth: onRouter}},
 }}
 
-// routesScenarios returns the keyless commits that write files, which only the node's memory
-// protects.
+// routesScenarios returns the keyless commits that write files, which only their marks and the
+// node's memory protect.
 func routesScenarios(e *entry) []scenario {
 	commits := e.combine(where(operations, addsFile), faults, events)
 	return where(commits, func(s scenario) bool { return oneOf(s.engine.name, "duckdb pyiceberg") })

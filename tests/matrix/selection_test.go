@@ -67,12 +67,16 @@ var families = []family{
 	{"quiet", withLatency(farQuiet, "-quiet", transactionEntries), disconnectScenarios, 1},
 	{oldJavaPart, proxyEntries, oldJavaScenarios, 1},
 	{oldJavaPart, generatedEntries, oldJavaScenarios, 0.5},
+	{oldJavaPart, routesEntries, oldJavaScenarios, 0.5},
 	{registeredPart, wrappingEntries, registeredScenarios, 0.5},
 	{registeredPart, proxyEntries, registeredScenarios, 0.25},
 	{registeredPart, clientEntries, registeredScenarios, 0.5},
 	{newClientsPart, wrappingEntries, newClientScenarios, 0.25},
 	{newClientsPart, proxyEntries, newClientScenarios, 0.25},
 	{newClientsPart, routesEntries, newClientCommits, 1},
+	{newClientsPart, wrappingEntries, secretScenarios, 3},
+	{newClientsPart, proxyEntries, secretScenarios, 1},
+	{newClientsPart, routesEntries, secretCommits, 1},
 }
 
 func where[T any](items []T, matches func(T) bool) []T {
@@ -123,7 +127,7 @@ func selectRows(pattern *regexp.Regexp, share float64) (selected []row, total in
 		all := shuffled(f.scenarios(f.entries[0]))
 		for _, s := range setups {
 			rows := f.rows(s)
-			total += len(rows) * len(all)
+			total += len(rows) * len(all) * len(retryNodes)
 			if !f.isSelected() || len(rows) == 0 {
 				continue
 			}
@@ -148,18 +152,22 @@ func shuffled(all []scenario) (result []scenario) {
 	return result
 }
 
-// deal distributes a share of the scenarios round-robin across a setup's rows.
+// deal distributes a share of the scenarios round-robin across a setup's rows. Within a row, the
+// retry nodes take turns.
 func deal(rows []row, all []scenario, s *setup, share float64) {
 	count := int(share * float64(len(all)))
 	if i := slices.Index(otherSetups, s); i >= 0 { // these setups split the scenarios between them
 		first := i * len(all) / len(otherSetups)
 		all, count = slices.Concat(all[first:], all[:first]), count/len(otherSetups)
 	}
+	nodes := selectedNodes()
 	isDealt := map[*fault]bool{}
 	give := func(n int) {
 		round, i := n/len(all), n%len(all)
-		r := &rows[(i+round)%len(rows)]
-		r.scenarios, isDealt[all[i].fault] = append(r.scenarios, all[i]), true
+		number := (i + round) % len(rows)
+		r := &rows[number]
+		node := nodes[(number+len(r.scenarios))%len(nodes)]
+		r.scenarios, isDealt[all[i].fault] = append(r.scenarios, all[i].on(node)), true
 	}
 	for n := range min(count, len(rows)*len(all)) {
 		give(n)
@@ -182,14 +190,21 @@ func (f family) rows(s *setup) (rows []row) {
 	return rows
 }
 
-func (r row) match(all []scenario, pattern *regexp.Regexp) []scenario {
+func (r row) match(all []scenario, pattern *regexp.Regexp) (matches []scenario) {
 	prefix := r.String() + "/"
 	if start, _ := pattern.LiteralPrefix(); strings.HasPrefix(pattern.String(), "^") {
 		if n := min(len(start), len(prefix)); start[:n] != prefix[:n] { // this saves millions of matches
 			return nil
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(all), func(s scenario) bool { return !pattern.MatchString(prefix + s.String()) })
+	for _, node := range selectedNodes() {
+		for _, s := range all {
+			if pattern.MatchString(prefix + s.on(node).String()) {
+				matches = append(matches, s.on(node))
+			}
+		}
+	}
+	return matches
 }
 
 func (e *entry) scenarios() []scenario { return e.combine(operations, faults, events) }
@@ -212,7 +227,7 @@ func (e *entry) combineFor(clients []*engine, operations []*operation, faults []
 				}
 				for _, ev := range events {
 					if ev.fits(op, f) && (!ev.onNetwork || e.isClientSide()) {
-						all = append(all, scenario{op, client, f, ev})
+						all = append(all, scenario{op, client, f, ev, sameNode})
 					}
 				}
 			}
@@ -221,10 +236,10 @@ func (e *entry) combineFor(clients []*engine, operations []*operation, faults []
 	return all
 }
 
-// TestShortSelection checks that shortShare selects each row, and each operation, client, fault and
-// event with each setup. Of the smaller parts, it selects each row with the defaults.
+// TestShortSelection checks that shortShare selects each row, and each operation, client, fault,
+// event and node with each setup. Of the smaller parts, it selects each row with the defaults.
 func TestShortSelection(t *testing.T) {
-	if *runAll || *onlyCells != "" || *onlyParts != "" {
+	if *runAll || *onlyCells != "" || *onlyParts != "" || *onlyNode != "" {
 		t.Skip("the flags replace the selection")
 	}
 	type value struct {
@@ -238,6 +253,7 @@ func TestShortSelection(t *testing.T) {
 			for _, s := range r.scenarios {
 				values[value{r.setup, "operation", s.op.name}], values[value{r.setup, "client", s.engine.name}] = true, true
 				values[value{r.setup, "fault", s.fault.name}], values[value{r.setup, "event", s.event.name}] = true, true
+				values[value{r.setup, "node", string(s.node)}] = true
 			}
 		}
 		return values
@@ -252,7 +268,7 @@ func TestShortSelection(t *testing.T) {
 		for _, s := range setups {
 			rows := f.rows(s)
 			if f.part == basePart {
-				rows[0].scenarios = all
+				rows[0].scenarios = append(all, all[0].on(otherNode), all[0].on(restartedNode))
 			} else if !f.runsWhenReduced(s) {
 				continue
 			}

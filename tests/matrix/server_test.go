@@ -27,9 +27,12 @@ type server struct {
 	spec     *ownSpec // nil for Iceberg's spec
 	*database
 	world atomic.Pointer[world]
+	// issuedTokens numbers the one-time tokens, so that no two nodes issue the same one.
+	issuedTokens atomic.Int64
 
-	mu            sync.Mutex
-	node, oldNode *node
+	mu                        sync.Mutex
+	node, secondNode, oldNode *node
+	retired                   *node // finishes its requests after a restart
 }
 
 // node models one server process.
@@ -50,7 +53,7 @@ func newServer(t *testing.T, setup *setup, b backend, build builder) *server {
 	t.Cleanup(func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		for _, n := range []*node{s.node, s.oldNode} {
+		for _, n := range []*node{s.node, s.secondNode, s.oldNode, s.retired} {
 			if n.isLive() {
 				n.crash()
 			}
@@ -62,21 +65,26 @@ func newServer(t *testing.T, setup *setup, b backend, build builder) *server {
 // isLive reports whether a node has started and not crashed.
 func (n *node) isLive() bool { return n != nil && !n.hasCrashed.Load() }
 
-// liveNode returns the current node, starting a new one after a crash. isOld selects the node
-// without the guard.
-func (s *server) liveNode(isOld bool) *node {
+// liveNode returns the node in one of the server's fields, starting a new one if necessary.
+func (s *server) liveNode(current **node, build builder) *node {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	current, build := &s.node, s.build
-	if isOld {
-		current, build = &s.oldNode, s.buildOld
-	}
 	if !(*current).isLive() {
 		n := &node{server: s, crashed: make(chan struct{}), pool: newPool(s.backend.tx.poolSize)}
 		n.guard = n.newGuard()
 		n.handler, *current = n.withQuota(build(n)), n
 	}
 	return *current
+}
+
+// retireNode makes the next request start a new node. It stops the one that an earlier cell retired.
+func (s *server) retireNode() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.retired.isLive() {
+		s.retired.crash()
+	}
+	s.retired, s.node = s.node, nil
 }
 
 // crash cuts the node off from its clients, the records and the catalog.

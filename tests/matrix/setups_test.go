@@ -25,6 +25,7 @@ type setup struct {
 	// hasHooks adds the other hooks that cmd/server sets.
 	hasHooks         bool
 	hasSmallestStore bool
+	hasNoMarks       bool // the guard takes its store for one that no other node reads
 }
 
 var (
@@ -57,6 +58,7 @@ func (s *setup) fits(e *entry, b backend) bool {
 func (n *node) newGuard() *runtime.Guard {
 	cfg := runtime.Config{Logger: slog.New(panicDetector{n.server})}
 	cfg.HideLifetime = n.backend.rollout.hidesLifetime
+	cfg.Volatile = n.setup.hasNoMarks
 	var records store.Store = nodeStore{n.records, n}
 	switch {
 	case n.setup.isTransactional:

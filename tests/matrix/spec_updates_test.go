@@ -162,7 +162,7 @@ func TestNewActions(t *testing.T) {
 func statusWithRefreshedToken(t *testing.T, s *ownSpec) (status int) {
 	synctest.Test(t, func(t *testing.T) {
 		d := s.with(entries[0]).deploy(t, defaults, entries[0].backends[0])
-		d.run(scenario{newActions[2], engines[0], noFault, noEvent})
+		d.run(scenario{newActions[2], engines[0], noFault, noEvent, sameNode})
 		w := d.world.Load()
 		retry := must(http.NewRequest("POST", d.url+w.firstRequest.URL.Path, strings.NewReader("{}")))
 		retry.Header = w.firstRequest.Header.Clone()
@@ -212,7 +212,7 @@ func rowsOfNewOperations(own *ownSpec, operations []*operation, round int) (rows
 	for _, op := range operations {
 		for _, f := range faults {
 			for _, ev := range ownEvents {
-				s := scenario{op, engines[0], f, ev}
+				s := scenario{op, engines[0], f, ev, retryNodes[len(all)%len(retryNodes)]}
 				if (f.only == nil || f.only(op)) && ev.fits(op, f) && !ev.onNetwork && !(own.hasConsistentReads && s.readsLag()) {
 					all = append(all, s)
 				}
