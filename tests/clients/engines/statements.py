@@ -1,6 +1,7 @@
 """Runs statements in one long session of an engine, for TestLostResponses: python statements.py ENGINE
 
 Each line of the standard input is a JSON object with the URL of a catalog, a namespace, and the kind of statement.
+For DuckDB, it may also have a login, in the syntax of ATTACH.
 The result is a line on file descriptor 3, because Spark also writes to the standard output.
 Each function imports its engine itself, because each engine has its own environment.
 """
@@ -27,6 +28,9 @@ SQL = {
     "RENAME": "ALTER TABLE {schema}.t RENAME TO renamed",
     "DROP TABLE": "DROP TABLE {schema}.t",
     "SELECT": "SELECT * FROM {schema}.{table}",
+    # Only DuckDB runs these.
+    "COPY TABLE": "CREATE TABLE {schema}.u AS SELECT * FROM {schema}.t",
+    "TRANSACTION": "BEGIN; INSERT INTO {schema}.t VALUES (3, 30); DELETE FROM {schema}.u WHERE id = 1; COMMIT",
 }
 
 
@@ -34,10 +38,10 @@ def with_sql(catalog: str, execute: Callable[[str], list]) -> Callable[..., Rows
     return lambda kind, namespace, table: execute(SQL[kind].format(schema=f"{catalog}.{namespace}", table=table))
 
 
-def duckdb(url: str) -> Callable[..., Rows]:
+def duckdb(url: str, *login: str) -> Callable[..., Rows]:
     from duckdb_rows import connect
 
-    session = connect(url)
+    session = connect(url, *login)
     return with_sql("lake", lambda statement: session.execute(statement).fetchall())
 
 
@@ -103,7 +107,8 @@ if __name__ == "__main__":
         for line in sys.stdin:
             print(line, end="", flush=True)
             request = json.loads(line)
-            run_statement = connect(request["url"])
+            login = [request["login"]] if "login" in request else []
+            run_statement = connect(request["url"], *login)
             try:
                 rows = run_statement(request["kind"], request["namespace"], request["table"])
                 result = {"rows": sorted(list(row) for row in rows)}

@@ -128,7 +128,8 @@ var engineRows = []engineRow{
 }
 
 // TestLostResponses runs each kind of statement with each engine, and loses the response after the catalog has applied the change.
-// In the subtests restart-*, the response is lost because the catalog dies.
+// In the subtests restart-*, the response is lost because the catalog dies. In two-nodes, DuckDB
+// resends its commit to a node that didn't run it.
 func TestLostResponses(t *testing.T) {
 	for _, e := range engineRows {
 		t.Run(e.Name, func(t *testing.T) {
@@ -144,6 +145,9 @@ func TestLostResponses(t *testing.T) {
 			}
 			for _, i := range restartSetups {
 				t.Run("restart-"+setups[i].subject.Name, func(t *testing.T) { e.testRestarts(t, engine, i) })
+			}
+			if e.Script() == interop.DuckDB.Script() {
+				t.Run("two-nodes", func(t *testing.T) { testFailovers(t, engine) })
 			}
 		})
 	}
