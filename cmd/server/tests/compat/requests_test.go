@@ -25,10 +25,15 @@ type exchange struct {
 	Key      string `json:",omitempty"`
 	Status   int
 	Response json.RawMessage `json:",omitempty"`
-	replayed bool
+
+	userAgent string // optional
+	replayed  bool
 }
 
 const token = "token-of-the-test"
+
+// noteHeader holds the guard's own data in a record. No response may contain it.
+const noteHeader = "Onceberg-Replay"
 
 // send sends the request of e, and returns it with the new response.
 func send(t testing.TB, url string, e exchange) exchange {
@@ -41,11 +46,17 @@ func send(t testing.TB, url string, e exchange) exchange {
 	if e.Key != "" {
 		request.Header.Set("Idempotency-Key", e.Key)
 	}
+	if e.userAgent != "" {
+		request.Header.Set("User-Agent", e.userAgent)
+	}
 	response, err := http.DefaultClient.Do(request)
 	check(t, err)
 	defer response.Body.Close()
 	e.Response, err = io.ReadAll(response.Body)
 	check(t, err)
+	if note := response.Header.Get(noteHeader); note != "" {
+		t.Errorf("%s returned the header %s: %s", e.Request, noteHeader, note)
+	}
 	e.Status, e.replayed = response.StatusCode, response.Header.Get("Idempotency-Replayed") == "true"
 	return e
 }
