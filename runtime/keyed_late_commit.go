@@ -36,14 +36,30 @@ func (k *keyedRequest) handlerUnlessAbandoned() Handler {
 	return k.handler
 }
 
-// checkLateCommit returns nil if the request may run.
-func (k *keyedRequest) checkLateCommit() error {
-	arrivedAt, isCounted := k.g.arrivals.TimeOf(k.r.Context(), k.r.Header.Get(k.state.op.KeyHeader))
-	// Clients retry a commit immediately after a broken connection. For any request behind the outer
-	// layer, timeout middleware may already have returned, which would lose the response.
-	if k.r.Context().Err() != nil && (isCounted || k.progress.response != nil) {
+// checkClientWaits returns an error if the client left before the handler could start. The client
+// may have moved on, so that a drop would delete a new table of the same name. The outer layer may
+// already hide the disconnect from the request's own context.
+func (k *keyedRequest) checkClientWaits() error {
+	hasLeft := k.r.Context().Err() != nil
+	if k.state.op.isNonIceberg() {
+		// The client may only have half-closed its connection. Behind the outer layer, though, timeout
+		// middleware may already have returned, which would lose the response.
+		hasLeft = hasLeft && k.progress.response != nil
+	} else if k.entryPoint != nil {
+		hasLeft = hasLeft || k.entryPoint.Request.Context().Err() != nil
+	}
+	if hasLeft {
 		return notExecutedError("client-disconnected", "The request was not executed")
 	}
+	return nil
+}
+
+// checkLateCommit returns nil if the request may run.
+func (k *keyedRequest) checkLateCommit() error {
+	if err := k.checkClientWaits(); err != nil {
+		return err
+	}
+	arrivedAt, isCounted := k.g.arrivals.TimeOf(k.r.Context(), k.r.Header.Get(k.state.op.KeyHeader))
 	if !isCounted {
 		return nil
 	}

@@ -59,6 +59,41 @@ func TestKeyedHandlerRunsUntilExecutionTimeoutDespiteDisconnect(t *testing.T) {
 	})
 }
 
+// The client may have recreated the table since it gave up.
+func TestDropDoesNotStartAfterItsClientHasLeft(t *testing.T) {
+	t.Parallel()
+	for _, hasOuterLayer := range []bool{false, true} {
+		for _, earlierRuns := range []int{0, 1} {
+			synctest.Test(t, func(t *testing.T) {
+				o, catalog := protectedCatalog(t, tableOf("u", 1, ""))
+				var inner http.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+					sleep(time.Second)
+					catalog.ServeHTTP(w, r)
+				})
+				if hasOuterLayer {
+					mux := http.NewServeMux()
+					mux.Handle("/", inner)
+					inner = runtime.Middleware(o.guard, runtime.IcebergOperations())(mux)
+				}
+				o.http = runtime.Protect(inner, o.guard)
+				drop := request{method: http.MethodDelete, path: tablePath, key: newKey()}
+				if earlierRuns > 0 {
+					o.send(drop).want(500, "{}")
+				}
+				abandoned := drop
+				var disconnect context.CancelFunc
+				abandoned.ctx, disconnect = context.WithCancel(t.Context())
+				time.AfterFunc(time.Duration(earlierRuns)*time.Second+time.Second/2, disconnect) // during the last load
+				if o.send(abandoned); catalog.runs != earlierRuns {
+					t.Errorf("outer layer %t: the handler ran %d times, want %d", hasOuterLayer, catalog.runs, earlierRuns)
+				}
+				catalog.status = 204
+				o.send(drop).want(204, "")
+			})
+		}
+	}
+}
+
 // A client that has given up may have deleted its files. With a key, only DuckDB does so.
 func TestTransactionOfAbandonedRequest(t *testing.T) {
 	t.Parallel()

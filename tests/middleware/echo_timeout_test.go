@@ -329,6 +329,32 @@ func TestLateTimeoutMiddlewareMakesNoCycle(t *testing.T) {
 	}
 }
 
+// net/http cancels the context of a client that half-closes its connection once the body is read.
+func TestHalfClosedRequestRuns(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		guard, op := guardOn(t, newRecords(t), runtime.Config{}), keyed(http.MethodPost, "/orders", http.StatusOK, nil)
+		op.CheckKey = func(string) error { return nil }
+		inner := runtime.Middleware(guard, []*runtime.Operation{op})(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			_, _ = io.WriteString(w, "{}")
+		}))
+		for _, server := range []http.Handler{inner, runtime.Protect(inner, guard, op)} {
+			ctx, halfClose := context.WithCancel(t.Context())
+			r := httptest.NewRequestWithContext(ctx, op.Method, op.Path, io.MultiReader(strings.NewReader(requestBody), cancelingReader(halfClose)))
+			r.Header = http.Header{"Idempotency-Key": {newKey()}, "Content-Type": {"application/json"}}
+			wantResponse(t, serve(server, r), 200, "{}", false)
+		}
+	})
+}
+
+type cancelingReader context.CancelFunc
+
+func (cancel cancelingReader) Read([]byte) (int, error) {
+	cancel()
+	synctest.Wait()
+	return 0, io.EOF
+}
+
 // Timeout middleware has seen such a disconnect and returned, so the response would be lost.
 func TestDisconnectBeforeHandlerLeavesRequestToItsRetry(t *testing.T) {
 	t.Parallel()
