@@ -91,6 +91,8 @@ func TestUnchangedObjectAllowsOverwriteOnlyWithConsistentReads(t *testing.T) {
 			"/v1/namespaces/n/views/v", `{"updates":[{"action":"set-properties","updates":{"a":"1"}}]}`,
 			`{"metadata-location":"m.json","metadata":{"format-version":1,"view-uuid":"u"}}`,
 		},
+		{"/v1/tables/rename", `{"source":{"namespace":["n"],"name":"t"},"destination":{"namespace":["n"],"name":"u"}}`, tableOf("u", 1, "")},
+		{tablePath + "/unregister", "{}", tableOf("u", 1, "")},
 		{"/v1/namespaces/n/register", `{"name":"t","metadata-location":"new.json","overwrite":true}`, tableOf("u", 1, "")},
 	} {
 		for _, isConsistent := range []bool{false, true} {

@@ -49,7 +49,7 @@ func (r *Recovery) inspect(h *History) (found Finding) {
 	} else if first := preImageOf(h); first.before != "" {
 		found = r.inspectObject(h, first)
 	}
-	found.Overwrites = !slices.Contains([]iceberg.Effect{iceberg.Create, iceberg.Drop, iceberg.Rename}, r.Rule.Effect) && !r.isSafeToRepeat()
+	found.Overwrites = r.Rule.Effect != iceberg.Create && !r.isSafeToRepeat()
 	found.Unverified = isLossUnverified(h)
 	return found
 }
@@ -86,7 +86,7 @@ func (r *Recovery) inspectObject(h *History, first preImage) (found Finding) {
 	source, _ := r.objectPaths()
 	now := r.Subrequests.GetPatiently(source)
 	found.Read = now.Result
-	found.MayBeOld = r.Rule.Effect != iceberg.Drop && !r.Settings.ConsistentReads
+	found.MayBeOld = !r.isDrop() && !r.Settings.ConsistentReads
 	switch {
 	case now.Result != verdict.ReadFound && now.Result != verdict.ReadMissing:
 	case r.fingerprint(h, now) != first.before:

@@ -66,7 +66,9 @@ func TestUnchangedCatalogDecidesRetryAfterError(t *testing.T) {
 			r.TakePreImage(first, true)
 			c.status = 0
 			r.Verify(first, recovery.Attempt{Status: 500, MayBeApplied: true}, true)
-			equal(t, "action", decideRerun(c.receive("renameTable", rename), retryOf(first, 0)), test.want)
+			retry := c.receive("renameTable", rename)
+			retry.Settings.ConsistentReads = true
+			equal(t, "action", decideRerun(retry, retryOf(first, 0)), test.want)
 		})
 	}
 	withCatalog(t, "a drop whose store lost the pre-image", func(t *testing.T, c *catalog) {

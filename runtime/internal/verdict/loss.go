@@ -29,8 +29,8 @@ type Evidence struct {
 	// replica or cache can return an unchanged object even though the attempt was applied. It is
 	// false with Config.ConsistentReads, and for drops, which clients retry even without a key.
 	MayBeOld bool
-	// Overwrites is true if a rerun would replace values that others may have written since, such
-	// as properties or a view version, and the catalog would not reject it.
+	// Overwrites is true if a rerun would replace or remove what others may have written since, such
+	// as properties or a new table of the same name, and the catalog would not reject it.
 	Overwrites bool
 	// MayBeOtherTable is true for a commit that a new table of the same name would also accept,
 	// unless the guard saw the same table both right after the attempt and now.
