@@ -301,7 +301,7 @@ func (k *keyedRequest) inProgressError() error {
 	// clock, so it may be wrong.
 	remaining := k.lifetime() - max(k.keyAge(), 0) - time.Second
 	pause := k.g.cfg.WaitTimeout
-	if recovery.ClientOf(k.r.Header).HasFewRetries {
+	if !k.state.op.isNonIceberg() && !recovery.ClientOf(k.r.Header).TimesOutEarly {
 		// The retries must outlast a slow handler or a crashed node's lease.
 		pause = max(pause, min(k.keyAge(), k.key.Claim.Lease/2))
 	}

@@ -27,6 +27,13 @@ import (
 // tryTwoPhase reserves the key and runs the handler. If the key already has a record, it returns
 // the record instead.
 func (k *keyedRequest) tryTwoPhase() (holder *store.Record, err error) {
+	// A store may ignore NoTakeover, and replace a lost attempt's pre-image. If this read fails,
+	// Reserve reports the outage.
+	if k.key.Claim.NoTakeover && k.history.HasPreImage() {
+		if lost, _ := k.g.keys.Load(k.r.Context(), k.key.Claim.Key); lost != nil && lost.LeaseExpired {
+			return lost, nil
+		}
+	}
 	k.key.Claim.Audit = k.history.Audit()
 	reserved, err := k.key.Reserve(k.r.Context(), k.progress.keptKey())
 	if errors.Is(err, context.DeadlineExceeded) { // the store may have reserved the key

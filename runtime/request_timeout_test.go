@@ -138,14 +138,15 @@ func TestTransactionOfAbandonedRequest(t *testing.T) {
 	}
 }
 
-// Java retries five times. Its pauses grow with the age of the key, so that they outlast a slow handler.
-func TestRetryAfterGrowsForJava(t *testing.T) {
+// Java retries five times, and so may any client. The pauses grow with the age of the key, so that they
+// outlast a slow handler.
+func TestRetryAfterGrows(t *testing.T) {
 	t.Parallel()
 	for _, mode := range modes {
 		synctest.Test(t, func(t *testing.T) {
 			handler, started, release := blockingHandler(respondWith(200, "{}"))
 			server := newServerWithStore(t, newTransactionalStore(t), handler, withMode(mode))
-			r := request{path: tablePath, key: newKey(), header: http.Header{"X-Client-Version": {"Apache Iceberg 1.11.0"}}}
+			r := request{path: tablePath, key: newKey()}
 			first := server.sendAsync(r)
 			<-started
 			for _, want := range []string{"2", "4", "6"} { // each retry waits for two seconds

@@ -89,7 +89,7 @@ func TestPreImageStoredFormat(t *testing.T) {
 		h := &recovery.History{Key: "key"}
 		c.status = 500
 		c.receive("dropTable", "").TakePreImage(h, true)
-		equal(t, "audit", h.Audit(), `start=946684800000 before="" file=""`)
+		equal(t, "audit", h.Audit(), `start=946684800120 before="" file=""`)
 	})
 }
 

@@ -60,6 +60,9 @@ func (h *History) AuditForRetry() string {
 	return h.Audit()
 }
 
+// HasPreImage reports whether a load showed the object before this attempt.
+func (h *History) HasPreImage() bool { return preImageOf(h).before != "" }
+
 // Adopt takes over a lost attempt's pre-image. If that attempt held its key for the full lease, its
 // node is assumed to have crashed.
 func (h *History) Adopt(lost *store.Record, lease time.Duration) {
@@ -142,7 +145,7 @@ func (r *Recovery) TakePreImage(h *History, mayPrecedeAuthentication bool) {
 	}
 	if r.Rule.Effect != iceberg.Commit && !r.isSafeToRepeat() && r.mayLoadFirst(mayPrecedeAuthentication) {
 		path, _ := r.objectPaths()
-		r.before = r.Subrequests.Get(path)
+		r.before = r.Subrequests.GetPatiently(path)
 	}
 	h.audit = preImage{r.Settings.Now().UnixMilli(), r.fingerprint(h, r.before), fileDigest(h, r.before)}.String()
 }

@@ -57,8 +57,9 @@ func isCheckedCommit(rule *iceberg.Rule, position entry.Position) bool {
 // Client describes the engine behavior that the protocol adapts to. The zero value describes an
 // unknown client.
 type Client struct {
-	// HasFewRetries is true if short delays would exhaust the client's retries.
-	HasFewRetries bool
+	// TimesOutEarly is true if the client would give up while a proxy waits out a long Retry-After.
+	// Any other client may have so few retries that short delays would exhaust them.
+	TimesOutEarly bool
 	// AcceptsBareSuccess is true if the client needs no table in a commit's successful response.
 	AcceptsBareSuccess bool
 	// DeletesAfterAnyError is true if the client deletes its files even after an unknown outcome.
@@ -69,7 +70,7 @@ type Client struct {
 func ClientOf(header http.Header) Client {
 	engine := iceberg.EngineOf(header)
 	return Client{
-		HasFewRetries:        engine.HasFewRetries(),
+		TimesOutEarly:        engine.IsDuckDB(),
 		AcceptsBareSuccess:   engine.AcceptsBareSuccess(),
 		DeletesAfterAnyError: engine.DeletesAfterAnyError(),
 	}
