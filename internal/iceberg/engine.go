@@ -118,6 +118,17 @@ func (e Engine) RepeatsOnlyBrokenPost() bool {
 // like a failure, and never gives a later request the key of an earlier one.
 func (e Engine) RenewsToken() bool { return e.IsDuckDB() || e.IsPyIceberg() }
 
+// KeyKeeper is the product that the proxy adds to the User-Agent of an engine whose key it restores.
+const KeyKeeper = "onceberg-proxy"
+
+// ReplacesKeyAfterRenewal reports whether a 401 or 419 makes the engine repeat any request under a new
+// key, so that a drop could run twice. PyIceberg does this, in RestCatalog, unless the proxy restores
+// the first key.
+//
+// The default is false, because the spec tells clients to keep their key, and they need the 401 to
+// renew their token.
+func (e Engine) ReplacesKeyAfterRenewal() bool { return e.IsPyIceberg() && !e.hasProduct(KeyKeeper) }
+
 // DeletesAfterExpiredToken reports whether a 401 may make the engine delete a commit's files that
 // it would keep after "state unknown". Java does this, in ErrorHandlers and SnapshotProducer, and
 // so does DuckDB 2.0 if it has no client secret.

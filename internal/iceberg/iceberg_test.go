@@ -206,6 +206,7 @@ func TestEngineQuirks(t *testing.T) {
 		"DecodesSeparator":         iceberg.Engine.DecodesSeparator,
 		"DeletesAfterAnyError":     iceberg.Engine.DeletesAfterAnyError,
 		"RepeatsWithoutKey":        iceberg.Engine.RepeatsWithoutKey,
+		"ReplacesKeyAfterRenewal":  iceberg.Engine.ReplacesKeyAfterRenewal,
 		"RenewsToken":              iceberg.Engine.RenewsToken,
 		"DeletesAfterExpiredToken": iceberg.Engine.DeletesAfterExpiredToken,
 		"DeletesAfterUnavailable":  iceberg.Engine.DeletesAfterUnavailable,
@@ -219,7 +220,7 @@ func TestEngineQuirks(t *testing.T) {
 		resendingJava = oldJava + " ResendsAfterBadGateway"
 		duckDB        = "AcceptsBareSuccess RepeatsWithoutKey RenewsToken"
 		duckDB1       = duckDB + " DeletesAfterAnyError"
-		pyIceberg     = "RenewsToken DecodesSeparator"
+		pyIceberg     = "RenewsToken DecodesSeparator ReplacesKeyAfterRenewal"
 		unknown       = "DeletesAfterExpiredToken DeletesAfterUnavailable"
 	)
 	for _, c := range []struct{ userAgent, clientVersion, want string }{
@@ -243,6 +244,7 @@ func TestEngineQuirks(t *testing.T) {
 		{"duckdb/v2.0.0(linux_amd64) python/3.14", "", duckDB + " DeletesAfterExpiredToken RepeatsOnlyBrokenPost"},
 		{"PyIceberg/0.12.0", "PyIceberg 0.12.0", pyIceberg},
 		{"dlt/2 pyiceberg/0.13.0 (cpython 3.14.8)", "", pyIceberg},
+		{"PyIceberg/0.12.0 onceberg-proxy", "PyIceberg 0.12.0", "RenewsToken DecodesSeparator"},
 		{"gateway/1", "PyIceberg 0.13.0", pyIceberg},
 		{"duckdb-loader/1 iceberg-go/0.8.0 (go 1.27; duckdb/v1.5.5 (x) pyiceberg/0.13)", "0.14.1", unknown},
 		{"Apache-HttpClient/5.3", "", unknown},

@@ -5,7 +5,6 @@ import (
 	"context"
 	"io"
 	"net/http"
-	"slices"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/runtime/internal/admission"
@@ -48,10 +47,19 @@ func (c *RecentCommits) AfterRefusal(ctx context.Context, rejected RefusedCommit
 
 // isFinalRejection reports whether engine may abandon a commit and delete its files after status.
 func isFinalRejection(status int, engine iceberg.Engine) bool {
-	if slices.Contains([]int{http.StatusUnauthorized, httpmsg.StatusAuthenticationTimeout}, status) {
+	if asksForNewToken(status) {
 		return engine.DeletesAfterExpiredToken()
 	}
 	return httpmsg.IsClientError(status)
+}
+
+func asksForNewToken(status int) bool {
+	return status == http.StatusUnauthorized || status == httpmsg.StatusAuthenticationTimeout
+}
+
+// LosesKey reports whether status makes the client with header repeat its request under a new key.
+func LosesKey(header http.Header, status int) bool {
+	return asksForNewToken(status) && iceberg.EngineOf(header).ReplacesKeyAfterRenewal()
 }
 
 // earlierAttempts returns what is known about the commit in a rejected request. Only the commit's
