@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"encoding/base64"
 	"errors"
 	"io"
 	"slices"
@@ -68,6 +69,52 @@ func TestRetryAfterTokenRefreshReplacesNewKey(t *testing.T) {
 	})
 }
 
+func TestJavaResendsDropWithFirstKey(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		transport := newTransportWith(t, resolveCommits, htmlPage(504))
+		first := transport.drop(t, "X-Client-Version", "Apache Iceberg 1.10.2")
+		<-time.After(17 * time.Second)
+		if key := transport.drop(t, "X-Client-Version", "Apache Iceberg 1.10.2"); key != first {
+			t.Errorf("the resend has the key %s, want %s", key, first)
+		}
+		if transport.drop(t, "X-Client-Version", "Apache Iceberg 1.10.2") == first {
+			t.Error("a drop after a success has the old key")
+		}
+	})
+}
+
+// The job may have created the table again.
+func TestJavaDropThatIsNoResendGetsNewKey(t *testing.T) {
+	t.Parallel()
+	for version, attempts := range map[string]int{"1.9.2": 1, "1.10.2": 6} {
+		synctest.Test(t, func(t *testing.T) {
+			transport := newTransportWith(t, resolveCommits)
+			var keys []string
+			for range attempts + 1 {
+				transport.network.replies = []reply{htmlPage(504)}
+				keys = append(keys, transport.drop(t, "X-Client-Version", "Apache Iceberg "+version))
+			}
+			if slices.Index(keys, keys[attempts]) != attempts || keys[attempts-1] != keys[0] {
+				t.Errorf("Java %s: got the keys %s, want only the last to be new", version, keys)
+			}
+		})
+	}
+}
+
+// drop sends a drop with alternating header names and values, and returns the key that the server
+// got. Any later request succeeds.
+func (transport *testTransport) drop(t *testing.T, header ...string) (key string) {
+	request := newRequest(t, "DELETE", orders, "")
+	for i := 0; i < len(header); i += 2 {
+		request.Header.Set(header[i], header[i+1])
+	}
+	transport.network.mutations = nil
+	transport.send(t, request)
+	transport.network.replies = []reply{created}
+	return transport.network.mutations[0].key
+}
+
 func TestOtherEngineDoesNotTakeKeptKey(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -87,6 +134,21 @@ func TestOtherEngineDoesNotTakeKeptKey(t *testing.T) {
 		first := drop("PyIceberg/0.12.0", "")
 		if other, retry := drop("pyiceberg/0.13.0", own), drop("PyIceberg/0.12.0", ""); other != own || retry != first {
 			t.Errorf("the other engine's drop had the key %s and the retry %s, want %s and %s", other, retry, own, first)
+		}
+	})
+}
+
+func TestOtherUserDoesNotTakeKeptKey(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		transport := newTransportWith(t, resolveCommits, reply{err: io.EOF}, icebergError(401, "NotAuthorizedException"))
+		drop := func(user, signature string) (key string) {
+			claims := base64.RawURLEncoding.EncodeToString([]byte(`{"sub":"` + user + `"}`))
+			return transport.drop(t, "User-Agent", "PyIceberg/0.12.0", "Authorization", "Bearer e30."+claims+"."+signature)
+		}
+		first := drop("ann", "old")
+		if other, retry := drop("bob", "old"), drop("ann", "new"); other == first || retry != first {
+			t.Errorf("the other user's drop had the key %s and the retry %s, want only the retry to have %s", other, retry, first)
 		}
 	})
 }

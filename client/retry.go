@@ -78,12 +78,12 @@ func (t *Transport) newRetryLoop(r *http.Request, op *runtime.Operation, lifetim
 		}
 		// A key that predates the Transport may have been used by an earlier process.
 		mayBeFromEarlierProcess := l.keyed && created.UnixMilli() < t.created.UnixMilli()
-		hasUnknownOutcome := t.unknownKeys.has(l.key)
-		l.mayHaveApplied = hasUnknownOutcome || mayBeFromEarlierProcess
+		wasUsed := t.unknownKeys.has(l.key) || t.appliedKeys.has(l.key)
+		l.mayHaveApplied = wasUsed || mayBeFromEarlierProcess
 		l.unprotected = l.mayHaveApplied && !now.Before(l.expires)
 		// An old timestamp doesn't show that the key was used before. The server will remember it
 		// for a lifetime from now, so Base may resend the first attempt, as after a 401.
-		if l.keyExpired(now) && !hasUnknownOutcome {
+		if l.keyExpired(now) && !wasUsed {
 			l.firstExpires = now.Add(lifetime)
 		}
 	}

@@ -2,9 +2,14 @@ package client
 
 import (
 	"context"
+	"encoding/base64"
+	"encoding/json"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
+
+	"github.com/onceberg/onceberg/internal/iceberg"
 )
 
 // retryWindow is how soon DuckDB retries a request. An identical request that arrives later is a
@@ -15,6 +20,12 @@ const retryWindow = 2 * time.Second
 // its identity provider.
 const renewalWindow = 30 * time.Second
 
+// javaRetryWindow outlasts Java's longest default pause before it resends a drop, which is 18 seconds.
+const javaRetryWindow = 20 * time.Second
+
+// javaResends is how often Java resends a drop by default. A further pause would outlast javaRetryWindow.
+const javaResends = 5
+
 // engineRetryWindow returns how soon the engine will retry a request that may have been applied, or
 // 0 if it won't. response is nil if the request failed with an error.
 func (l *retryLoop) engineRetryWindow(response *http.Response) time.Duration {
@@ -24,12 +35,19 @@ func (l *retryLoop) engineRetryWindow(response *http.Response) time.Duration {
 		return retryWindow
 	case response == nil && l.mayHaveApplied && l.request.Method == http.MethodDelete && l.isDuckDB2():
 		return retryWindow // no error stops it from resending a drop
+	case response == nil && l.mayHaveApplied && l.isJavaDrop():
+		return javaRetryWindow
 	case disconnected, response == nil, !l.mayHaveApplied:
 		return 0
 	case response.StatusCode == http.StatusUnauthorized:
 		return renewalWindow
 	}
 	return 0
+}
+
+// isJavaDrop reports whether the request is a drop that Java resends after a 5xx.
+func (l *retryLoop) isJavaDrop() bool {
+	return l.request.Method == http.MethodDelete && iceberg.EngineOf(l.request.Header).ResendsDropAfterServerError()
 }
 
 // retryKeys lets an engine's own retry reuse the key of the original request. The zero value is
@@ -43,12 +61,18 @@ type keyedCall struct {
 	key     string
 	expires time.Time
 	ended   context.Context // done once the engine stops waiting for the response
+	resends int             // by the engine
 }
 
 // begin registers a keyed request. If it retries an earlier request with the same digest, it takes
-// over that request's key. The caller must call end with the result of engineRetryWindow.
+// over that request's key. A retry has the same token or, after a 401, a new one for the same user.
+// The caller must call end with the result of engineRetryWindow.
 func (k *retryKeys) begin(l *retryLoop, digest string) (end func(window time.Duration)) {
-	if earlier := k.findEarlier(l, digest); earlier != nil {
+	token := l.request.Header.Get("Authorization")
+	sameToken, sameUser := digest+" token "+token, digest+" user "+subjectOf(token)
+	resends := 0
+	if earlier := k.findEarlier(l, sameToken, sameUser); earlier != nil {
+		resends = earlier.resends + 1
 		l.key = earlier.key
 		l.expires = earlier.expires
 		l.unprotected = l.keyExpired(l.options.Clock.Now())
@@ -58,12 +82,17 @@ func (k *retryKeys) begin(l *retryLoop, digest string) (end func(window time.Dur
 	}
 
 	ended, cancel := context.WithCancel(l.request.Context())
-	call := &keyedCall{l.key, l.expires, ended}
-	k.byDigest.Store(digest, call)
+	call := &keyedCall{l.key, l.expires, ended, resends}
+	k.byDigest.Store(sameToken, call)
 	return func(window time.Duration) {
 		defer cancel()
-		forget := func() { k.byDigest.CompareAndDelete(digest, call) }
-		if window > 0 {
+		slot := sameToken
+		if window == renewalWindow && k.byDigest.CompareAndDelete(sameToken, call) {
+			slot = sameUser
+			k.byDigest.Store(slot, call)
+		}
+		forget := func() { k.byDigest.CompareAndDelete(slot, call) }
+		if window > 0 && (window != javaRetryWindow || resends < javaResends) {
 			time.AfterFunc(window, forget)
 		} else {
 			forget()
@@ -71,10 +100,24 @@ func (k *retryKeys) begin(l *retryLoop, digest string) (end func(window time.Dur
 	}
 }
 
+// subjectOf returns the user that a JWT names, or "" for any other token. It verifies nothing, because
+// the catalog still authenticates the retry.
+func subjectOf(token string) string {
+	var claims struct{ Iss, Sub string }
+	if parts := strings.Split(token, "."); len(parts) == 3 {
+		text, _ := base64.RawURLEncoding.DecodeString(parts[1])
+		_ = json.Unmarshal(text, &claims)
+	}
+	return claims.Iss + claims.Sub
+}
+
 // findEarlier returns the call that l retries, or nil. If the engine has made a new key for the
 // retry, its further retries with that key belong to the same call.
-func (k *retryKeys) findEarlier(l *retryLoop, digest string) *keyedCall {
-	earlier := k.takeEnded(digest)
+func (k *retryKeys) findEarlier(l *retryLoop, sameToken, sameUser string) *keyedCall {
+	earlier := k.takeEnded(sameToken)
+	if earlier == nil {
+		earlier = k.takeEnded(sameUser)
+	}
 	if first, ok := k.replaced.Load(l.key); ok {
 		return first.(*keyedCall)
 	}

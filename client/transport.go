@@ -22,6 +22,7 @@ type Transport struct {
 	catalogs    sync.Map // catalogID to catalogConfig
 	created     time.Time
 	unknownKeys recentSet // keys of requests that ended with StateUnknown
+	appliedKeys recentSet // callers' keys that succeeded
 	sentCommits recentSet // digests of commits that may have been applied
 	// declinedCommits holds the sent commits for which every attempt was told to retry later.
 	declinedCommits recentSet
@@ -87,6 +88,8 @@ func (t *Transport) sendMutation(r *http.Request, m match) (*http.Response, erro
 	lacksOutcome := err != nil || isTemporary(response.StatusCode)
 	if l.mayHaveApplied && lacksOutcome && l.key != "" {
 		t.unknownKeys.add(l.key)
+	} else if err == nil && isSuccess(response.StatusCode) && l.hasCallerKey && t.options.ResolveCommits {
+		t.appliedKeys.add(l.key) // the engine may not get this response
 	}
 	return response, err
 }
@@ -118,7 +121,7 @@ func (l *retryLoop) needsResolving() bool {
 // keepsKeyForRetry reports whether the engine may retry the request without a key or with a new
 // one, in which case the Transport must give the retry this request's key.
 func (l *retryLoop) keepsKeyForRetry() bool {
-	return l.keyed && iceberg.EngineOf(l.request.Header).RenewsToken()
+	return l.keyed && (iceberg.EngineOf(l.request.Header).RenewsToken() || l.isJavaDrop() && !l.hasCallerKey)
 }
 
 // configFor returns the server configuration that applies to a mutation. Its lifetime is 0 if the

@@ -62,6 +62,13 @@ func (e Engine) isJavaBefore(limit int) bool {
 	return isJava && (major < 1 || major == 1 && minor < limit)
 }
 
+// ResendsDropAfterServerError reports whether the engine may resend a DELETE, without a key, after the
+// proxy has reported its outcome as unknown. Java does this from 1.10 on, in
+// ExponentialHttpRequestRetryStrategy.
+//
+// The default is false, so the proxy never gives a later drop the key of an earlier one.
+func (e Engine) ResendsDropAfterServerError() bool { return e.MayBeJava() && !e.isJavaBefore(10) }
+
 // MayBeJava reports whether the engine uses Iceberg's Java library, or at least its HTTP client,
 // which is all that shows behind a gateway that removes X-Client-Version.
 func (e Engine) MayBeJava() bool { return e.isJava() || e.hasProduct("Apache-HttpClient") }
