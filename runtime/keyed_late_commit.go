@@ -66,7 +66,11 @@ func (k *keyedRequest) checkLateCommit() error {
 	// The guard loads a view before it is replaced, which would make every such request late. That
 	// time can be excluded, because a view has no files for the client to delete. Table commits
 	// have no such load.
-	if time.Since(arrivedAt)-k.preImageTime < lateAfter {
+	waited := time.Since(arrivedAt)
+	if k.state.position.ReliesOnHooks { // no outer layer saw it enter authentication
+		waited = max(waited, k.keyAge())
+	}
+	if waited-k.preImageTime < lateAfter {
 		return nil
 	}
 	// In these cases, authentication runs while the key is reserved.
