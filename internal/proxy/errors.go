@@ -44,8 +44,12 @@ func (p *Handler) writeFailure(w http.ResponseWriter, r *http.Request, err error
 // not cause a resend that the engine wouldn't make on a direct connection: DuckDB resends after a
 // 500, and some Java versions after a 502.
 func unknownOutcomeStatus(r *http.Request, failure *client.Error) int {
+	engine := iceberg.EngineOf(r.Header)
 	switch {
-	case !iceberg.EngineOf(r.Header).ResendsAfterBadGateway():
+	// The name is free or has another object, and DuckDB 2.0 would resend its drop after any 5xx.
+	case engine.RepeatsOnlyBrokenPost() && r.Method == http.MethodDelete && failure.Key == "" && failure.Reason == nil:
+		return http.StatusFailedDependency
+	case !engine.ResendsAfterBadGateway():
 		return http.StatusBadGateway
 	case failure.Key != "": // the proxy has already retried, and a resend would get a new key
 		return http.StatusInternalServerError

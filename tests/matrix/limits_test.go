@@ -185,7 +185,7 @@ var limits = []*limit{
 	{
 		reason: "a store that ignores NoTakeover overwrites the evidence of a lost attempt, so a request that must not run twice does not run again",
 		harm:   blocked, mayExceedControl: true,
-		witness: "echo5/smallest-store/handler-gzip/drop-view/java1.11/crash-before/outage-begins",
+		witness: "echo4-group/smallest-store/group-bare/drop-view/java1.11/crash-before/nothing",
 		covers:  func(c cell) bool { return c.ours.counts[unplannedTakeovers] > 0 },
 	},
 	{
@@ -327,12 +327,12 @@ var limits = []*limit{
 		},
 	},
 	{
-		reason: "a crashed node or a hung handler holds the key for longer than DuckDB 2.0 waits, or than five short retries take",
+		reason: "a crashed node or a hung handler holds the key for longer than DuckDB 2.0 waits",
 		harm:   blocked, mayExceedControl: true,
-		witness: "register/defaults/router-limited/drop-table/unknown/crash-before/nothing",
+		witness: "proxy-keys/defaults/tls-http2/rename-table/duckdb2/crash-before/nothing",
 		covers: func(c cell) bool {
 			isHeld := oneOf(c.fault.name, "crash-before crash-after deadline-before")
-			return (slices.Contains(newClients, c.engine) || c.isDuckDB2()) && c.ours.hasKey && isHeld && (c.ours.last.isTimeout || c.ours.last.is(503))
+			return c.isDuckDB2() && c.ours.hasKey && isHeld && (c.ours.last.isTimeout || c.ours.last.is(503))
 		},
 	},
 	{
@@ -346,27 +346,11 @@ var limits = []*limit{
 		},
 	},
 	{
-		reason: "without the proxy, PyIceberg makes a new key after a 401, so its retry looks like a new request",
-		harm:   falseRefusal | blocked, mayExceedControl: true,
-		witness: "http-first/defaults/router-stock/create-namespace/pyiceberg-keys/gateway-503-after/token-expires",
-		covers: func(c cell) bool {
-			return c.engine == pyIcebergWithKeys && !c.entry.isProxy && !c.op.addsFile && c.event.name == "token-expires" && c.ours.last.is(404, 409)
-		},
-	},
-	{
 		reason: "PyIceberg's token expires after a keyed attempt; a 401 would make it drop that key, and without a load a lost attempt stays unknown",
 		harm:   blocked, mayExceedControl: true,
 		witness: "http/defaults/group-gzip/first-append/pyiceberg-keys/gateway-repeats-after/token-expires",
 		covers: func(c cell) bool {
 			return c.engine == pyIcebergWithKeys && c.ours.hasKey && c.event.name == "token-expires" && c.ours.last.is(500, 502)
-		},
-	},
-	{
-		reason: "without Protect, the guard can't see an attempt that is still in authentication; the retry is rejected, and that attempt then commits",
-		harm:   filesLost, mayExceedControl: true,
-		witness: "routes/hooks-transactional/router-bare/append/unknown/slow-login-before/token-expires",
-		covers: func(c cell) bool {
-			return c.entry.needsHooks && c.ours.hasKey && c.fault.name == "slow-login-before" && oneOf(c.event.name, "token-expires right-revoked")
 		},
 	},
 	briefWaits,

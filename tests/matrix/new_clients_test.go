@@ -94,9 +94,9 @@ func secretCommits(e *entry) []scenario {
 }
 
 // newClientLosesMoreFiles reports whether a new client, with a key or behind the proxy, lost files
-// that its control kept. No limit excuses that, unless the server has no outer layer.
+// that its control kept. No limit excuses that.
 func (c cell) newClientLosesMoreFiles() bool {
-	isProtected := c.ours.hasKey && !c.entry.needsHooks || c.entry.isProxy
+	isProtected := c.ours.hasKey || c.entry.isProxy
 	isNew := slices.Contains(newClients, c.engine) || c.isDuckDB2()
 	return isNew && isProtected && c.ours.harm&^c.control.harm&filesLost != 0
 }
