@@ -85,6 +85,7 @@ func Protect(server http.Handler, g *Guard, operations ...*Operation) http.Handl
 	if len(operations) == 0 {
 		operations = icebergTable
 	}
+	g.hasOuterLayer.Store(true)
 	g.echoContexts.protect(server)
 	p := &protection{g: g, server: server}
 	served := g.served.list() // before newMiddleware adds the operations

@@ -94,25 +94,16 @@ func detectBypass(w http.ResponseWriter, h Handler) (http.ResponseWriter, Handle
 	}
 }
 
-// warnAboutPosition logs once that a commit passed through authentication whose rejections the
-// guard can't see.
-func (g *Guard) warnAboutPosition(r *http.Request, state *requestState) {
-	if g.store == nil || state.position.IsProtected || state.position.Entry == nil {
-		return
+// hidesLifetime reports whether the response to r, a request for the configuration, must not advertise
+// keys. A key makes Java resend a commit, and without an outer layer, authentication could reject that
+// retry unseen, so that Java deletes live files. A server with all hooks calls Refuse itself.
+func (g *Guard) hidesLifetime(r *http.Request) bool {
+	isUnsafe := g.Lifetime() > 0 && r.Header.Get("Authorization") != "" && !g.hasOuterLayer.Load() && !g.hasAllHooks()
+	if isUnsafe && !g.hasWarned.Swap(true) {
+		g.cfg.Logger.Error("wrap the server in Protect: until then it doesn't advertise keys, because clients " +
+			"delete live files if your authentication rejects a retried commit (logged once)")
 	}
-	isCommitWithToken := state.op.StateUnknown && r.Header.Get("Authorization") != ""
-	if !isCommitWithToken {
-		return
-	}
-	key := r.Header.Get(state.op.KeyHeader)
-	_, hasOuterLayer := g.arrivals.TimeOf(r.Context(), key)
-	if key == "" || hasOuterLayer {
-		return
-	}
-	if !g.hasWarned.Swap(true) {
-		g.cfg.Logger.Warn("wrap the server in Protect: without it, if your authentication rejects a retried commit, " +
-			"clients may delete files that the table still uses")
-	}
+	return isUnsafe || g.cfg.HideLifetime
 }
 
 // reachedGuardKey is the context key for an *atomic.Bool that is set once a guard serves the

@@ -25,7 +25,8 @@ func (g *Guard) serveConfig(w http.ResponseWriter, r *http.Request, next http.Ha
 	a := &attempt{header: w.Header().Clone()}
 	next.ServeHTTP(a, r)
 	if a.status == http.StatusOK && r.Method == http.MethodGet {
-		if err := g.setLifetime(a, w.Header()); err != nil && !g.cfg.HideLifetime {
+		isHidden := g.hidesLifetime(r)
+		if err := g.setLifetime(a, w.Header(), isHidden); err != nil && !isHidden {
 			g.cfg.Logger.Warn("cannot add the key lifetime to the GET /v1/config response, so clients will not send keys", slog.Any("cause", err))
 		}
 	}
@@ -36,7 +37,7 @@ func (g *Guard) serveConfig(w http.ResponseWriter, r *http.Request, next http.Ha
 // setLifetime rewrites the config response in a. It replaces or removes any lifetime that the
 // server set, because only the guard knows how long records are kept. It also records the
 // advertised namespace-separator. outer holds the headers set by outer middleware.
-func (g *Guard) setLifetime(a *attempt, outer http.Header) error {
+func (g *Guard) setLifetime(a *attempt, outer http.Header, isHidden bool) error {
 	body, err := httpmsg.Decode(a.header, outer, a.body.Bytes(), httpmsg.MaxBody)
 	if err != nil {
 		return err
@@ -47,7 +48,7 @@ func (g *Guard) setLifetime(a *attempt, outer http.Header) error {
 	}
 	g.separators.Learn(body)
 	config["idempotency-key-lifetime"] = strconv.AppendQuote(nil, FormatDuration(g.Lifetime()))
-	if g.cfg.HideLifetime {
+	if isHidden {
 		delete(config, "idempotency-key-lifetime")
 	}
 	// These headers describe the old body.
