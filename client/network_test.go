@@ -299,6 +299,7 @@ func TestIncompleteResponse(t *testing.T) {
 		"gzip, no length": {"Content-Encoding: gzip\r\n", gzipped, gzipped[:len(gzipped)-1]},
 		"JSON, no length": {"Content-Type: application/json; charset=utf-8\r\n", body, body[:19]},
 		"empty JSON":      {"Content-Type: application/json\r\n", body, ""},
+		"empty gzip":      {"Content-Type: application/json\r\nContent-Encoding: gzip\r\n", gzipped, ""},
 		"text, no length": {"Content-Type: text/plain\r\n", body, body[:19]},
 	} {
 		t.Run(name, func(t *testing.T) {

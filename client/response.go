@@ -238,7 +238,9 @@ func isCatalogBody(response *http.Response, body *buffered.Body) bool {
 		return response.Header.Get("Content-Encoding") != "" || body.Fields() != nil || jsonread.ValidStandard(text)
 	}
 	// If the body is delimited by closing the connection, an empty JSON body means truncation.
-	hasMarkedEnd := response.ContentLength >= 0 || len(response.TransferEncoding) > 0 || response.Uncompressed
+	// Decompression hides the length, and doesn't notice that even gzip's header is missing.
+	hadLength := response.Uncompressed && !response.Close
+	hasMarkedEnd := response.ContentLength >= 0 || len(response.TransferEncoding) > 0 || hadLength
 	untilClose := response.ProtoMajor == 1 && !hasMarkedEnd
 	return !untilClose || !strings.Contains(response.Header.Get("Content-Type"), "json")
 }
