@@ -85,18 +85,26 @@ func TestJavaResendsDropWithFirstKey(t *testing.T) {
 }
 
 // The job may have created the table again.
-func TestJavaDropThatIsNoResendGetsNewKey(t *testing.T) {
+func TestDropAfterLastResendGetsNewKey(t *testing.T) {
 	t.Parallel()
-	for version, attempts := range map[string]int{"1.9.2": 1, "1.10.2": 6} {
+	for _, engine := range []struct {
+		header, value string
+		attempts      int
+	}{
+		{"X-Client-Version", "Apache Iceberg 1.9.2", 1},
+		{"X-Client-Version", "Apache Iceberg 1.10.2", 6},
+		{"User-Agent", "duckdb/v2.0.0", 4},
+	} {
 		synctest.Test(t, func(t *testing.T) {
 			transport := newTransportWith(t, resolveCommits)
 			var keys []string
-			for range attempts + 1 {
+			for range engine.attempts + 1 {
 				transport.network.replies = []reply{htmlPage(504)}
-				keys = append(keys, transport.drop(t, "X-Client-Version", "Apache Iceberg "+version))
+				keys = append(keys, transport.drop(t, engine.header, engine.value))
 			}
-			if slices.Index(keys, keys[attempts]) != attempts || keys[attempts-1] != keys[0] {
-				t.Errorf("Java %s: got the keys %s, want only the last to be new", version, keys)
+			last := engine.attempts
+			if slices.Index(keys, keys[last]) != last || keys[last-1] != keys[0] {
+				t.Errorf("%s: got the keys %s, want only the last to be new", engine.value, keys)
 			}
 		})
 	}
@@ -112,7 +120,8 @@ func (transport *testTransport) drop(t *testing.T, header ...string) (key string
 	transport.network.mutations = nil
 	transport.send(t, request)
 	transport.network.replies = []reply{created}
-	return transport.network.mutations[0].key
+	isDrop := func(m sentRequest) bool { return m.key != "" } // DuckDB's drop follows a load
+	return transport.network.mutations[slices.IndexFunc(transport.network.mutations, isDrop)].key
 }
 
 func TestOtherEngineDoesNotTakeKeptKey(t *testing.T) {

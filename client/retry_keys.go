@@ -12,37 +12,43 @@ import (
 	"github.com/onceberg/onceberg/internal/iceberg"
 )
 
-// retryWindow is how soon DuckDB retries a request. An identical request that arrives later is a
-// new mutation, and must not get the earlier one's response.
-const retryWindow = 2 * time.Second
+// engineRetry describes how an engine will retry a request that may have been applied. The zero value
+// means that it won't.
+type engineRetry struct {
+	// window is how soon the retry arrives. An identical request that arrives later is a new mutation,
+	// and must not get the earlier one's response.
+	window time.Duration
+	// maxAttempts is how often the engine sends one request with one token, or zero if that is unknown.
+	maxAttempts int
+	hasNewToken bool
+}
 
-// renewalWindow replaces retryWindow after a 401, when the engine first has to get a new token from
-// its identity provider.
-const renewalWindow = 30 * time.Second
+var (
+	duckDBAfterTimeout = engineRetry{window: 2 * time.Second}
+	duckDB2Drop        = engineRetry{window: 2 * time.Second, maxAttempts: 4}
+	// Java's longest default pause is 18 seconds.
+	javaDrop = engineRetry{window: 20 * time.Second, maxAttempts: 6}
+	// After a 401, the engine first has to get a new token from its identity provider.
+	afterRenewal = engineRetry{window: 30 * time.Second, hasNewToken: true}
+)
 
-// javaRetryWindow outlasts Java's longest default pause before it resends a drop, which is 18 seconds.
-const javaRetryWindow = 20 * time.Second
-
-// javaResends is how often Java resends a drop by default. A further pause would outlast javaRetryWindow.
-const javaResends = 5
-
-// engineRetryWindow returns how soon the engine will retry a request that may have been applied, or
-// 0 if it won't. response is nil if the request failed with an error.
-func (l *retryLoop) engineRetryWindow(response *http.Response) time.Duration {
+// expectedRetry returns what the engine will do next. response is nil if the request failed with an
+// error.
+func (l *retryLoop) expectedRetry(response *http.Response) engineRetry {
 	disconnected := l.request.Context().Err() != nil
+	isUnknown := response == nil && l.mayHaveApplied
 	switch {
 	case disconnected && l.forDuckDB:
-		return retryWindow
-	case response == nil && l.mayHaveApplied && l.request.Method == http.MethodDelete && l.isDuckDB2():
-		return retryWindow // no error stops it from resending a drop
-	case response == nil && l.mayHaveApplied && l.isJavaDrop():
-		return javaRetryWindow
+		return duckDBAfterTimeout
+	case isUnknown && l.request.Method == http.MethodDelete && l.isDuckDB2():
+		return duckDB2Drop
+	case isUnknown && l.isJavaDrop():
+		return javaDrop
 	case disconnected, response == nil, !l.mayHaveApplied:
-		return 0
 	case response.StatusCode == http.StatusUnauthorized:
-		return renewalWindow
+		return afterRenewal
 	}
-	return 0
+	return engineRetry{}
 }
 
 // isJavaDrop reports whether the request is a drop that Java resends after a 5xx.
@@ -58,21 +64,22 @@ type retryKeys struct {
 }
 
 type keyedCall struct {
-	key     string
-	expires time.Time
-	ended   context.Context // done once the engine stops waiting for the response
-	resends int             // by the engine
+	key      string
+	expires  time.Time
+	ended    context.Context // done once the engine stops waiting for the response
+	attempts int             // by the engine, with its current token
 }
 
 // begin registers a keyed request. If it retries an earlier request with the same digest, it takes
 // over that request's key. A retry has the same token or, after a 401, a new one for the same user.
-// The caller must call end with the result of engineRetryWindow.
-func (k *retryKeys) begin(l *retryLoop, digest string) (end func(window time.Duration)) {
+// The caller must call end with the result of expectedRetry.
+func (k *retryKeys) begin(l *retryLoop, digest string) (end func(engineRetry)) {
 	token := l.request.Header.Get("Authorization")
-	sameToken, sameUser := digest+" token "+token, digest+" user "+subjectOf(token)
-	resends := 0
+	sameToken := digest + " token " + token
+	sameUser := digest + " user " + subjectOf(token)
+	attempts := 1
 	if earlier := k.findEarlier(l, sameToken, sameUser); earlier != nil {
-		resends = earlier.resends + 1
+		attempts += earlier.attempts
 		l.key = earlier.key
 		l.expires = earlier.expires
 		l.unprotected = l.keyExpired(l.options.Clock.Now())
@@ -82,33 +89,35 @@ func (k *retryKeys) begin(l *retryLoop, digest string) (end func(window time.Dur
 	}
 
 	ended, cancel := context.WithCancel(l.request.Context())
-	call := &keyedCall{l.key, l.expires, ended, resends}
+	call := &keyedCall{l.key, l.expires, ended, attempts}
 	k.byDigest.Store(sameToken, call)
-	return func(window time.Duration) {
+	return func(retry engineRetry) {
 		defer cancel()
 		slot := sameToken
-		if window == renewalWindow && k.byDigest.CompareAndDelete(sameToken, call) {
+		if retry.hasNewToken && k.byDigest.CompareAndDelete(sameToken, call) {
 			slot = sameUser
+			call.attempts = 0
 			k.byDigest.Store(slot, call)
 		}
 		forget := func() { k.byDigest.CompareAndDelete(slot, call) }
-		if window > 0 && (window != javaRetryWindow || resends < javaResends) {
-			time.AfterFunc(window, forget)
+		hasGivenUp := retry.maxAttempts > 0 && attempts >= retry.maxAttempts
+		if retry.window > 0 && !hasGivenUp {
+			time.AfterFunc(retry.window, forget)
 		} else {
 			forget()
 		}
 	}
 }
 
-// subjectOf returns the user that a JWT names, or "" for any other token. It verifies nothing, because
-// the catalog still authenticates the retry.
+// subjectOf returns the user that a JWT names. All other tokens get the same result. It verifies
+// nothing, because the catalog still authenticates the retry.
 func subjectOf(token string) string {
 	var claims struct{ Iss, Sub string }
 	if parts := strings.Split(token, "."); len(parts) == 3 {
 		text, _ := base64.RawURLEncoding.DecodeString(parts[1])
 		_ = json.Unmarshal(text, &claims)
 	}
-	return claims.Iss + claims.Sub
+	return claims.Iss + " " + claims.Sub
 }
 
 // findEarlier returns the call that l retries, or nil. If the engine has made a new key for the

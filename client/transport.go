@@ -149,7 +149,7 @@ func (t *Transport) sendAndResolve(l *retryLoop, config catalogConfig) (response
 	if keepsKey {
 		// The same request from another engine is not a retry.
 		end := t.retryKeys.begin(l, fmt.Sprint(digest, l.hasCallerKey, l.request.UserAgent()))
-		defer func() { end(l.engineRetryWindow(response)) }()
+		defer func() { end(l.expectedRetry(response)) }()
 	}
 	r := &reader{options: l.options, op: l.op, standard: l.standard, mutation: l.request, separator: iceberg.Separator(config.separator)}
 	commit := parseCommit(l.standard.Rule, body)

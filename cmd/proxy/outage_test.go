@@ -78,19 +78,7 @@ func TestEnginesOwnKeyAfterOutageBegins(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			catalog := &scriptedCatalog{config: withKeys, mutations: []reply{first}}
 			var isDown atomic.Bool
-			network := pipes
-			network.newBase = func() *http.Transport {
-				base := pipes.newBase()
-				base.DisableKeepAlives = true
-				base.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
-					if isDown.Load() {
-						return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
-					}
-					return pipenet.Dial(ctx, network, address)
-				}
-				return base
-			}
-			url := startProxyOn(t, network, catalog.start(t)) + "/v1/namespaces"
+			url := startProxyOn(t, networkWithOutage(&isDown), catalog.start(t)) + "/v1/namespaces"
 			key := uuid.NewString()
 			send(t, "POST", url, "{}", "Idempotency-Key", key)
 			if isDown.Store(true); first != lost {
@@ -102,6 +90,39 @@ func TestEnginesOwnKeyAfterOutageBegins(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The engine missed the response. A 503 would tell it that the request was not applied.
+func TestResendOfSuccessDuringOutageIsUnknown(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		catalog := &scriptedCatalog{config: withKeys, mutations: []reply{{200, "{}"}}}
+		var isDown atomic.Bool
+		url := startProxyOn(t, networkWithOutage(&isDown), catalog.start(t)) + "/v1/namespaces"
+		key := uuid.NewString()
+		send(t, "POST", url, "{}", "Idempotency-Key", key)
+		isDown.Store(true)
+		if got, _ := send(t, "POST", url, "{}", "Idempotency-Key", key); got.status != 502 {
+			t.Errorf("got %v, want 502", got)
+		}
+	})
+}
+
+// networkWithOutage returns a network whose catalog refuses connections while isDown is set.
+func networkWithOutage(isDown *atomic.Bool) network {
+	n := pipes
+	n.newBase = func() *http.Transport {
+		base := pipes.newBase()
+		base.DisableKeepAlives = true
+		base.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
+			if isDown.Load() {
+				return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
+			}
+			return pipenet.Dial(ctx, network, address)
+		}
+		return base
+	}
+	return n
 }
 
 // Java waits for Retry-After by itself, but doesn't retry after its timeout.
