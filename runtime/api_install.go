@@ -115,8 +115,9 @@ func Protect(server http.Handler, g *Guard, operations ...*Operation) http.Handl
 // Requests are matched to operations by method and path suffix, so the server can have a base path,
 // and {prefix} can span any number of segments. For matching requests, the middleware calls
 // Config.Authorize and ensures that each keyed request is applied once. It also adds the key
-// lifetime to the GET /v1/config response. All other requests pass through unchanged and skip
-// Config.Authorize. With a nil guard, every request passes through.
+// lifetime to the GET /v1/config response, but for a caller with credentials only if the server has
+// Protect. All other requests pass through unchanged and skip Config.Authorize. With a nil guard,
+// every request passes through.
 //
 // The longest matching template wins, so under the base path /base, a request for /x is mistaken
 // for /{a}/{b} or /base/x. If you have such paths, set Config.BasePath. If decoding %2F would turn a

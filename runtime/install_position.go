@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/runtime/internal/identity"
 	"github.com/onceberg/onceberg/runtime/internal/routers"
 )
 
@@ -98,12 +99,19 @@ func detectBypass(w http.ResponseWriter, h Handler) (http.ResponseWriter, Handle
 // keys. A key makes Java resend a commit, and without an outer layer, authentication could reject that
 // retry unseen, so that Java deletes live files. A server with all hooks calls Refuse itself.
 func (g *Guard) hidesLifetime(r *http.Request) bool {
-	isUnsafe := g.Lifetime() > 0 && r.Header.Get("Authorization") != "" && !g.hasOuterLayer.Load() && !g.hasAllHooks()
+	seesRejections := g.hasOuterLayer.Load() || g.hasAllHooks()
+	isUnsafe := g.Lifetime() > 0 && !seesRejections && showsAuthentication(r)
 	if isUnsafe && !g.hasWarned.Swap(true) {
 		g.cfg.Logger.Error("wrap the server in Protect: until then it doesn't advertise keys, because clients " +
 			"delete live files if your authentication rejects a retried commit (logged once)")
 	}
 	return isUnsafe || g.cfg.HideLifetime
+}
+
+// showsAuthentication reports whether the server appears to check r's caller. Authentication may have
+// removed the token, or may set no principal.
+func showsAuthentication(r *http.Request) bool {
+	return Principal(r.Context()) != "" || len(identity.Tokens(r)) > 0
 }
 
 // reachedGuardKey is the context key for an *atomic.Bool that is set once a guard serves the

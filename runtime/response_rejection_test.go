@@ -141,3 +141,28 @@ func TestRejectedPropertyChangeIsNeverConfirmed(t *testing.T) {
 		server.send(change).wantError(401, "NotAuthorizedException")
 	})
 }
+
+// After a 401, PyIceberg would repeat the drop under a new key, unless the proxy restores the first.
+func TestPyIcebergKeepsKeyOfAppliedDrop(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := newServer(t, respondWith(204, ""))
+		router := server.http
+		server.http = runtime.Protect(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.Header.Get("X-User") == "" {
+				http.Error(w, "expired", http.StatusUnauthorized)
+				return
+			}
+			router.ServeHTTP(w, r)
+		}), server.guard)
+		drop := func(key, user, userAgent string) *response {
+			return server.send(request{method: http.MethodDelete, path: tablePath, key: key, user: user, header: http.Header{"User-Agent": {userAgent}}})
+		}
+		key := newKey()
+		drop(key, "ann", "pyiceberg/0.13.0").want(204, "")
+		wantStatus(t, "the retry", drop(key, "", "pyiceberg/0.13.0"), 500)
+		wantStatus(t, "a new drop", drop(newKey(), "", "pyiceberg/0.13.0"), 401)
+		wantStatus(t, "the retry behind the proxy", drop(key, "", "pyiceberg/0.13.0 onceberg-proxy"), 401)
+		wantStatus(t, "another client's retry", drop(key, "", "lakewriter/1"), 401)
+	})
+}
