@@ -93,10 +93,11 @@ func (k *keyedRequest) serveKeyed() error {
 	if k.binding, err = k.newBinding(key); err != nil {
 		return g.overrideRejection(r, state.op, withReason("unreadable-request", err))
 	}
-	claim := store.Claim{Key: key, Binding: k.binding, Lease: g.cfg.Lease, Retain: k.lifetime() + g.cfg.Grace, NoTakeover: true}
+	claim := store.Claim{Key: key, Binding: k.binding, Lease: k.lease(), Retain: k.lifetime() + g.cfg.Grace, NoTakeover: true}
 	k.key = g.keys.New(claim, requestLog{g.cfg.Logger, state})
 	k.key.Claim.Retry = k.keyAge() > retryAge
 	k.history.Key = key
+	k.history.Lease = claim.Lease
 	if !state.isAlwaysReadable && len(k.w.Header()) > 0 {
 		k.preset = k.w.Header().Clone()
 	}
@@ -136,6 +137,17 @@ func (k *keyedRequest) checkSetup() error {
 	// may just have expired, if authentication leaves the rejection to the handler, so this is a 401.
 	rejection := Errorf(http.StatusUnauthorized, "", "The credentials were not accepted")
 	return k.g.overrideRejection(k.r, k.state.op, withReason("no-principal", rejection))
+}
+
+// lease returns how long the key stays reserved if this node crashes. The default equals DuckDB's
+// timeout, so its data commits get half. Their snapshot shows whether they were applied, whereas for
+// other requests, a node of release 0.25 would mistake a shorter lease for a failure without a change.
+func (k *keyedRequest) lease() time.Duration {
+	isUrgent := k.g.transactional == nil && recovery.ClientOf(k.r.Header).TimesOutEarly
+	if isUrgent && k.recovery().IsDataCommit() {
+		return k.g.cfg.Lease / 2
+	}
+	return k.g.cfg.Lease
 }
 
 // lifetime returns how long the client may retry with its key.
@@ -201,7 +213,7 @@ func (k *keyedRequest) runOrAwaitOtherNode() error {
 			k.key.AllowTakeover(holder)
 			k.history.WasLost = true
 			if k.g.transactional == nil {
-				k.history.Adopt(holder, k.key.Claim.Lease)
+				k.history.Adopt(holder)
 			}
 			continue
 		}

@@ -224,7 +224,7 @@ type Claim struct {
 	// In two-phase mode, it holds the attempt's start time and the pre-image: digests of the object
 	// before the attempt. The guard uses these to decide whether a retry may run after a lost
 	// attempt, so altering the value can cause a request to be applied twice. The guard writes
-	// about 100 bytes; truncating to 64 makes more retries fail with "state unknown".
+	// about 110 bytes; truncating to 64 makes more retries fail with "state unknown".
 	Audit string
 	// Retry hints that the request is probably a retry, so the store looks for a record before
 	// writing or running anything. It affects only performance, never the result, and Reserve may

@@ -73,6 +73,15 @@ func (r *Recovery) MustNotRepeatCreation() bool {
 	return seesRollbacks && isCreation && r.engine().AcceptsBareSuccess()
 }
 
+// IsDataCommit reports whether the request adds a snapshot and creates no table.
+func (r *Recovery) IsDataCommit() bool {
+	if r.Rule == nil {
+		return false
+	}
+	request := r.parseCommit()
+	return request != nil && request.IsRecognizable() && !r.creates(request)
+}
+
 // HasSucceeded reports whether any node saw another attempt of a keyless commit succeed.
 func (r *Recovery) HasSucceeded() bool {
 	others, _ := r.otherAttempts(Attempt{}, false)

@@ -18,9 +18,10 @@ const (
 
 // retryOf returns the history that a retry finds in an attempt's record.
 func retryOf(first *recovery.History, heldFor time.Duration) *recovery.History {
-	retry := &recovery.History{Key: first.Key, WasLost: true}
+	first.Lease = lease
+	retry := &recovery.History{Key: first.Key, WasLost: true, Lease: lease}
 	now := time.Now()
-	retry.Adopt(&store.Record{Audit: first.AuditForRetry(), CreatedAt: now.Add(-heldFor), LeaseExpiresAt: now}, lease)
+	retry.Adopt(&store.Record{Audit: first.AuditForRetry(), CreatedAt: now.Add(-heldFor), LeaseExpiresAt: now})
 	return retry
 }
 
@@ -82,8 +83,10 @@ func TestPreImageStoredFormat(t *testing.T) {
 		throttled.Subrequests.Caller.NoteThrottled()
 		throttled.TakePreImage(h, true)
 		equal(t, "audit", h.Audit(), `start=946684800000 before="" file=""`)
+		h.Lease = lease
+		equal(t, "audit with a lease", h.Audit(), `start=946684800000 before="" file="" lease=60000`)
 		h.DiscardPreImage()
-		equal(t, "discarded audit", h.AuditForRetry(), "unobserved ")
+		equal(t, "discarded audit", h.AuditForRetry(), "unobserved  lease=60000")
 	})
 	withCatalog(t, "after a failed load", func(t *testing.T, c *catalog) {
 		h := &recovery.History{Key: "key"}

@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
@@ -21,6 +22,8 @@ type History struct {
 	WasLost bool
 	// PredatesGuard is true if an earlier process may have run the request and lost its record.
 	PredatesGuard bool
+	// Lease is the shortest lease that any attempt has had, or zero if that is unknown.
+	Lease time.Duration
 
 	audit string // a formatted preImage, optionally prefixed with unverifiedMark
 	// caller is a digest of the first attempt's credentials if it had no principal; see NoteCaller.
@@ -40,15 +43,20 @@ type History struct {
 const (
 	preImageFormat = "start=%d before=%q file=%q"
 	unverifiedMark = "unobserved "
+	leaseMark      = " lease="
 	callerMark     = " caller="
 )
 
 // Audit returns the store.Claim.Audit value for this attempt's reservation.
 func (h *History) Audit() string {
-	if h.caller == "" {
-		return h.audit
+	audit := h.audit
+	if h.Lease > 0 {
+		audit += leaseMark + strconv.FormatInt(h.Lease.Milliseconds(), 10)
 	}
-	return h.audit + callerMark + h.caller
+	if h.caller != "" {
+		audit += callerMark + h.caller
+	}
+	return audit
 }
 
 // AuditForRetry returns the audit text to leave for a retry if this attempt's outcome is unknown.
@@ -63,11 +71,19 @@ func (h *History) AuditForRetry() string {
 // HasPreImage reports whether a load showed the object before this attempt.
 func (h *History) HasPreImage() bool { return preImageOf(h).before != "" }
 
-// Adopt takes over a lost attempt's pre-image. If that attempt held its key for the full lease, its
-// node is assumed to have crashed.
-func (h *History) Adopt(lost *store.Record, lease time.Duration) {
+// Adopt takes over a lost attempt's pre-image. If that attempt held its key for its full lease, its
+// node is assumed to have crashed. The lease comes from the record, because nodes may have different
+// settings. If it is missing or truncated, a failure is taken for a crash, which is safe.
+func (h *History) Adopt(lost *store.Record) {
+	var lease string
 	h.audit, h.caller, _ = strings.Cut(lost.Audit, callerMark)
-	leaseEndedEarly := !lost.LeaseExpiresAt.IsZero() && lost.LeaseExpiresAt.Sub(lost.CreatedAt) < lease
+	h.audit, lease, _ = strings.Cut(h.audit, leaseMark)
+	milliseconds, _ := strconv.ParseInt(lease, 10, 64)
+	lostLease := time.Duration(milliseconds) * time.Millisecond
+	h.Lease = min(h.Lease, lostLease) // a takeover keeps CreatedAt, so an earlier crash stays visible
+
+	heldFor := max(lost.LeaseExpiresAt.Sub(lost.CreatedAt), 0)
+	leaseEndedEarly := !lost.LeaseExpiresAt.IsZero() && heldFor < lostLease
 	h.wasUnverified = !leaseEndedEarly || strings.HasPrefix(lost.Audit, unverifiedMark)
 }
 

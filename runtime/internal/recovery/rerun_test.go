@@ -226,10 +226,11 @@ func TestCreationIsNotRerunWithIncompleteRecord(t *testing.T) {
 	}{
 		"the first node can't send subrequests": {cannotSend: true},
 		"the store omits the lease":             {losesLease: true},
-		"the store truncates the pre-image":     {lostSuffix: ` before="" file=""`},
+		"the store truncates the pre-image":     {lostSuffix: ` before="" file="" lease=60000`},
+		"the record doesn't name its lease":     {lostSuffix: ` lease=60000`},
 	} {
 		withCatalog(t, name, func(t *testing.T, c *catalog) {
-			first := &recovery.History{Key: "key"}
+			first := &recovery.History{Key: "key", Lease: lease}
 			r := c.receive("createTable", `{"name":"u"}`)
 			r.Position.CanSend = !test.cannotSend
 			r.TakePreImage(first, true)
@@ -239,7 +240,7 @@ func TestCreationIsNotRerunWithIncompleteRecord(t *testing.T) {
 			}
 
 			retry := &recovery.History{Key: "key", WasLost: true}
-			retry.Adopt(record, lease)
+			retry.Adopt(record)
 			equal(t, "action", decideRerun(c.receive("createTable", `{"name":"u"}`), retry), verdict.StateUnknown)
 		})
 	}

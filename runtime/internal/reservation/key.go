@@ -27,10 +27,9 @@ const StoreTimeout = 5 * time.Second
 // Keys holds the store and settings shared by all of a guard's keys. It is safe for concurrent use.
 type Keys struct {
 	Store store.Store
-	// Lease is the lease duration that each renewal sets. Lifetime is how long a failed Finalize is
-	// retried.
-	Lease, Lifetime time.Duration
-	Background      Background
+	// Lifetime is how long a failed Finalize is retried.
+	Lifetime   time.Duration
+	Background Background
 
 	calls inFlightCalls
 }

@@ -20,9 +20,8 @@ func (k *Key) StartRenewal(initial time.Duration) { k.stopRenewal = k.renewLease
 func (k *Key) StopRenewal() (isLost bool) { return k.stopRenewal != nil && k.stopRenewal() }
 
 func (k *Key) renewLeaseInBackground(initial time.Duration) (stop func() (lost bool)) {
-	key := k.Claim.Key
-	token := k.Claim.Token
-	period := k.keys.Lease / 4
+	claim := k.Claim
+	period := claim.Lease / 4
 	stopRenewals := make(chan func() (lost bool), 1)
 	first := time.AfterFunc(initial-3*period, func() { // most handlers finish before this fires
 		ctx, cancel := context.WithCancel(k.keys.Background.Context())
@@ -31,17 +30,17 @@ func (k *Key) renewLeaseInBackground(initial time.Duration) (stop func() (lost b
 			cancel()
 			return <-result
 		}
-		result <- k.renewUntilDone(ctx, key, token, period)
+		result <- k.renewUntilDone(ctx, claim, period)
 	})
 	return sync.OnceValue(func() bool { return !first.Stop() && (<-stopRenewals)() })
 }
 
 // renewUntilDone renews the lease every period until ctx is done or another attempt takes over the
 // key.
-func (k *Key) renewUntilDone(ctx context.Context, key string, token store.Token, period time.Duration) (lost bool) {
+func (k *Key) renewUntilDone(ctx context.Context, claim store.Claim, period time.Duration) (lost bool) {
 	for err := ctx.Err(); err == nil && !lost; err = wait.For(ctx, period) {
 		renewal, cancel := context.WithTimeout(ctx, min(StoreTimeout, period))
-		failure := k.keys.Store.Renew(renewal, key, token, k.keys.Lease)
+		failure := k.keys.Store.Renew(renewal, claim.Key, claim.Token, claim.Lease)
 		cancel()
 		lost = errors.Is(failure, store.ErrLeaseLost)
 		if failure != nil && ctx.Err() == nil {

@@ -46,7 +46,7 @@ func onNode(t *testing.T, test func(*testing.T, *node)) {
 		wantError(t, err, nil)
 		defer records.Close()
 		n := &node{Store: records, t: t}
-		n.keys = &reservation.Keys{Store: n, Lease: lease, Lifetime: lifetime, Background: n}
+		n.keys = &reservation.Keys{Store: n, Lifetime: lifetime, Background: n}
 		n.ctx, n.stop = context.WithCancel(t.Context())
 		defer n.Wait()
 		defer n.stop()
