@@ -64,7 +64,9 @@ func TestMissingTableIsReplayed(t *testing.T) {
 	s := scenario{dropMissing, engines[0], find(faults, func(f *fault) bool { return f.name == "lost-after" }), nameTaken, sameNode}
 	for _, e := range entriesBehindAuth {
 		synctest.Test(t, func(t *testing.T) {
-			got := e.deploy(t, defaults, e.backends[0]).run(s)
+			d := e.deploy(t, defaults, e.backends[0])
+			d.forcesKeys = true
+			got := d.run(s)
 			if last := got.serverResponses[len(got.serverResponses)-1]; !got.last.is(404) || !strings.HasSuffix(last, "replayed") || got.harm != 0 {
 				t.Errorf("%s/defaults/%s/%v: responses %q, harm %v; want a replayed 404", e.name, e.backends[0].name, s, got.serverResponses, got.harm)
 			}

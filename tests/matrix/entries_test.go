@@ -112,6 +112,8 @@ type deployment struct {
 	transport http.RoundTripper
 	cells     int
 	hasKeys   bool
+	// forcesKeys makes a client send its keys even if the server doesn't advertise them.
+	forcesKeys bool
 }
 
 func (e *entry) deploy(t *testing.T, s *setup, b backend) *deployment {

@@ -141,9 +141,9 @@ var limits = []*limit{
 		covers:  func(c cell) bool { return c.ours.hasKey && c.op.route.method == "DELETE" && c.hidesHandler() },
 	},
 	{
-		reason: "without Protect or Register, an authentication before the guard refuses the retry, and no code of ours runs",
-		harm:   filesLost | falseRefusal | blocked, mayExceedControl: true,
-		witness: "echo4-middleware/defaults/router-stock/append/java1.12/lost-after/token-expires",
+		reason:  "without Protect or Register, an authentication before the guard refuses the retry, and no code of ours runs",
+		harm:    filesLost | falseRefusal,
+		witness: "echo4-middleware/defaults/router-stock/append/duckdb/lost-after/right-revoked",
 		covers: func(c cell) bool {
 			return c.entry.isInside && c.backend.auth == onRouter && oneOf(c.event.name, "token-expires right-revoked")
 		},
@@ -332,7 +332,8 @@ var limits = []*limit{
 		witness: "proxy-keys/defaults/tls-http2/rename-table/duckdb2/crash-before/nothing",
 		covers: func(c cell) bool {
 			isHeld := oneOf(c.fault.name, "crash-before crash-after deadline-before")
-			return c.isDuckDB2() && c.ours.hasKey && isHeld && (c.ours.last.isTimeout || c.ours.last.is(503))
+			hasShortLease := c.op.addsFile && !c.op.creates && c.fault.name != "deadline-before"
+			return c.isDuckDB2() && c.ours.hasKey && isHeld && !hasShortLease && (c.ours.last.isTimeout || c.ours.last.is(503))
 		},
 	},
 	{

@@ -58,6 +58,7 @@ func TestRenamedAndMovedToV2(t *testing.T) {
 func (r row) results(t *testing.T, s *ownSpec) (results []result) {
 	synctest.Test(t, func(t *testing.T) {
 		d := s.with(r.entry).deploy(t, r.setup, r.backend)
+		d.forcesKeys = true
 		for _, scenario := range r.scenarios {
 			results = append(results, d.run(scenario))
 		}

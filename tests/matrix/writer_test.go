@@ -110,7 +110,7 @@ func (w writer) sendWithRetries(method, path, body string) response {
 	header.Set("Authorization", token)
 	header.Set("Content-Type", "application/json")
 	header.Set("X-Iceberg-Access-Delegation", "vended-credentials")
-	if method != "GET" && w.engine.sendsKeys && w.deployment.hasKeys {
+	if method != "GET" && w.engine.sendsKeys && (w.deployment.hasKeys || w.deployment.forcesKeys) {
 		header.Set("Idempotency-Key", newKey())
 	}
 	for n := 1; ; n++ {
