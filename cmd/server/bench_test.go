@@ -25,32 +25,37 @@ const benchmarkClients = 16
 // tableSizes are the sizes of the tables in BenchmarkKeys.
 var tableSizes = []struct{ columns, snapshots int }{{10, 10}, {1000, 10}, {10, 5000}}
 
-// BenchmarkKeys measures commits, new tables and loadTable, for tables of different sizes. It compares requests with
-// and without a key. Each round measures both, so that other load on the machine affects both.
-//
-// docs/testing.md has the results of "make bench".
+// BenchmarkKeys measures commits, new tables and loadTable, for tables of different sizes. It compares keyed requests
+// with a server that has keys disabled. Each round measures both, so that other load on the machine affects both.
 func BenchmarkKeys(b *testing.B) {
 	defer debug.SetGCPercent(debug.SetGCPercent(800)) // as in a server with its own process
 	for _, name := range []string{"sqlite", "postgres", "postgres-separate-records"} {
 		b.Run(name, func(b *testing.B) {
-			args := []string{"--catalog.dsn", "sqlite:" + filepath.Join(b.TempDir(), "catalog.db")}
-			if name != "sqlite" {
-				args[1] = testdb.Postgres(b).Database(b)
+			newDatabase := func() string {
+				if name == "sqlite" {
+					return "sqlite:" + filepath.Join(b.TempDir(), "catalog.db")
+				}
+				return testdb.Postgres(b).Database(b)
 			}
+			args := []string{"--catalog.dsn", newDatabase()}
 			if name == "postgres-separate-records" {
-				args = append(args, "--idempotency.sql.dsn", testdb.Postgres(b).Database(b), "--idempotency.sql.max-pool-size", "16")
+				args = append(args, "--idempotency.sql.dsn", newDatabase(), "--idempotency.sql.max-pool-size", "16")
 			}
 			s := newBenchmarkServer(b, args...)
+			disabled := newBenchmarkServer(b, "--catalog.dsn", newDatabase(), "--idempotency.enabled=false")
 			for _, size := range tableSizes {
 				b.Run(fmt.Sprintf("%d-columns/%d-snapshots", size.columns, size.snapshots), func(b *testing.B) {
 					s.registerTables(b, size.columns, size.snapshots)
-					b.Run("updateTable", func(b *testing.B) { s.compareKeys(b, s.commit) })
+					disabled.registerTables(b, size.columns, size.snapshots)
+					b.Run("updateTable", func(b *testing.B) { compareKeys(b, disabled.commit, s.commit) })
 					if name == "postgres-separate-records" {
 						return
 					}
 					b.Run("loadTable", s.measureLoads)
 					if size.snapshots == tableSizes[0].snapshots {
-						b.Run("createTable", func(b *testing.B) { s.compareKeys(b, s.createTable(size.columns)) })
+						b.Run("createTable", func(b *testing.B) {
+							compareKeys(b, disabled.createTable(size.columns), s.createTable(size.columns))
+						})
 					}
 				})
 			}
@@ -112,7 +117,7 @@ type benchmarkServer struct {
 
 func newBenchmarkServer(b *testing.B, args ...string) *benchmarkServer {
 	b.Helper()
-	args = append(args, "--idempotency.enabled", "--log.level", "error", "--catalog.max-pool-size", "16", "--catalog.locations", "*")
+	args = append(args, "--log.level", "error", "--catalog.max-pool-size", "16", "--catalog.locations", "*")
 	if code, _, stderr := run(b, append([]string{"migrate"}, args...)...); code != exitOK {
 		b.Fatalf("migrate: exit status %d\n%s", code, stderr)
 	}
@@ -200,12 +205,12 @@ func (s *benchmarkServer) measureLoads(b *testing.B) {
 	b.ReportMetric(median(rates), "requests/s")
 }
 
-// compareKeys measures an operation with and without a key, and reports the median of the per-round
-// ratios.
-func (s *benchmarkServer) compareKeys(b *testing.B, send func(b *testing.B, client int, key string)) {
+// compareKeys measures an operation with keys disabled and with a key, and reports the median of the
+// per-round ratios.
+func compareKeys(b *testing.B, disabled, keyed func(b *testing.B, client int, key string)) {
 	kinds := []func(client int){
-		func(client int) { send(b, client, "") },
-		func(client int) { send(b, client, newKey(b)) },
+		func(client int) { disabled(b, client, "") },
+		func(client int) { keyed(b, client, newKey(b)) },
 	}
 	var without, with, ratios []float64
 	for b.Loop() {
@@ -216,12 +221,12 @@ func (s *benchmarkServer) compareKeys(b *testing.B, send func(b *testing.B, clie
 		without, with, ratios = append(without, rate[0]), append(with, rate[1]), append(ratios, rate[1]/rate[0])
 	}
 	b.ReportMetric(0, "ns/op") // hides the duration of a round
-	b.ReportMetric(median(without), "requests/s")
+	b.ReportMetric(median(without), "disabled-requests/s")
 	b.ReportMetric(median(with), "keyed-requests/s")
 	slices.Sort(ratios)
-	b.ReportMetric(median(ratios), "key/none")
-	b.ReportMetric(ratios[len(ratios)/4], "key/none-q1")
-	b.ReportMetric(ratios[len(ratios)*3/4], "key/none-q3")
+	b.ReportMetric(median(ratios), "keyed/disabled")
+	b.ReportMetric(ratios[len(ratios)/4], "keyed/disabled-q1")
+	b.ReportMetric(ratios[len(ratios)*3/4], "keyed/disabled-q3")
 }
 
 // measureRate has all clients call send for half a second, and returns the calls per second.

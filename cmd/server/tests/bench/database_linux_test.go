@@ -2,50 +2,137 @@ package bench
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/uptrace/bun"
+
 	"github.com/onceberg/onceberg/cmd/server/internal/testkit/testminio"
 	"github.com/onceberg/onceberg/internal/faultproxy"
+	"github.com/onceberg/onceberg/internal/metadata/metadatatest"
 	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
+	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
-func (t *table) setProperty(b *testing.B, keyed bool) {
-	s := t.server
-	s.keys = keyed
-	s.send(b, "POST", t.url, fmt.Sprintf(`{"requirements":[],"updates":[{"action":"set-properties","updates":{"p":"%d",
+func (t *table) setProperty(b *testing.B) {
+	t.server.send(b, "POST", t.url, fmt.Sprintf(`{"requirements":[],"updates":[{"action":"set-properties","updates":{"p":"%d",
 		"write.metadata.previous-versions-max":"10"}}]}`, rand.Int()), plain) // a short log keeps the size constant
 }
 
-// contender is a build of the server whose clients commit with or without keys.
-type contender struct {
-	name   string
-	tables []*table // one for each client
-	keyed  bool
-	proxy  *testkit.TCPProxy // nil for a direct connection
+const keptSnapshots = 10
 
-	rates, trips samples
+// appendAndExpire adds a snapshot and removes the oldest one, which keeps the table's size constant.
+func (t *table) appendAndExpire(b *testing.B) {
+	oldest := metadatatest.SnapshotID(t.snapshots + 1 - keptSnapshots)
+	t.appendSnapshot(b, plain, fmt.Sprintf(`,{"action":"remove-snapshots","snapshot-ids":[%d]}`, oldest))
 }
 
-// measure runs one round. It lasts three seconds, because shorter rounds vary too much.
-func (c *contender) measure(b *testing.B) {
-	var before int64
-	if c.proxy != nil {
-		c.commitFor(b, 50*time.Millisecond) // idle connections are pinged before reuse
-		before = c.proxy.RoundTrips()
+// contender is a server with its own database, and the clients that commit to it.
+type contender struct {
+	server  server
+	tables  []*table // one for each client
+	commit  func(*table, *testing.B)
+	db      *bun.DB            // nil for SQLite
+	proxy   *testkit.TCPProxy  // nil for a direct connection
+	results map[string]samples // by unit
+}
+
+// startContender starts the "disabled", "keyless" or "keyed" variant of BenchmarkCommits.
+func startContender(b *testing.B, variant, database string, clients int, commit func(*table, *testing.B)) *contender {
+	c := &contender{commit: commit, results: map[string]samples{}}
+	dsn := "sqlite:" + filepath.Join(b.TempDir(), "catalog.db")
+	if database != "sqlite" {
+		dsn = testdb.Postgres(b).Database(b)
+		var err error
+		c.db, err = sqlstore.OpenDB(b.Context(), dsn, sqlstore.Options{})
+		check(b, err)
+		b.Cleanup(func() { c.db.Close() })
 	}
-	start := time.Now()
-	commits := c.commitFor(b, 3*time.Second)
-	c.rates = append(c.rates, commits/time.Since(start).Seconds())
+	if strings.HasSuffix(database, "-2ms") {
+		c.proxy, dsn = testdb.Postgres(b).Proxy(b, dsn)
+		c.proxy.SetDelay(2 * time.Millisecond)
+	}
+	flags := []string{"--catalog.dsn", dsn, "--catalog.max-pool-size=16"}
+	if variant == "disabled" {
+		flags = append(flags, disableKeys)
+	} else if database == "two-phase-2ms" {
+		flags = append(flags, "--idempotency.sql.dsn", dsn, "--idempotency.sql.max-pool-size=16")
+	}
+	c.server = startOnceberg(b, newStorage(b.TempDir(), ""), flags...)
+	c.server.keys = variant == "keyed"
+	for range clients {
+		t := c.server.register(b, keptSnapshots)
+		t.setProperty(b)
+		c.tables = append(c.tables, t)
+	}
+	c.commitFor(b, time.Second) // opens the connections
+	return c
+}
+
+// counters returns the resources used so far, by unit. The database's CPU time is that of the
+// PostgreSQL processes that serve the server's connections.
+func (c *contender) counters(b *testing.B) map[string]float64 {
+	used := map[string]float64{"server-ms": c.server.cpuTime(b).Seconds() * 1000}
 	if c.proxy != nil {
-		c.trips = append(c.trips, float64(c.proxy.RoundTrips()-before)/commits)
+		used["trips"] = float64(c.proxy.RoundTrips())
+	}
+	if c.db == nil {
+		return used
+	}
+	var backends []int
+	check(b, c.db.NewRaw(`SELECT pid FROM pg_stat_activity
+		WHERE datname = current_database() AND backend_type = 'client backend' AND pid <> pg_backend_pid()`).Scan(b.Context(), &backends))
+	for _, pid := range backends {
+		used["database-ms"] += processCPUTime(b, pid).Seconds() * 1000
+	}
+	var records, log int64
+	check(b, c.db.NewRaw(`SELECT coalesce(pg_total_relation_size(to_regclass('iceberg_idempotency_key_meta')), 0),
+		(pg_current_wal_insert_lsn() - '0/0')::bigint`).Scan(b.Context(), &records, &log))
+	used["record-bytes"], used["log-bytes"] = float64(records), float64(log)
+	return used
+}
+
+// takeTurn commits for a moment, and adds the commits and their costs to totals.
+func (c *contender) takeTurn(b *testing.B, totals map[string]float64) {
+	c.commitFor(b, 50*time.Millisecond) // idle connections are pinged before reuse
+	before := c.counters(b)
+	start := time.Now()
+	totals["commits"] += c.commitFor(b, 300*time.Millisecond)
+	totals["seconds"] += time.Since(start).Seconds()
+	for unit, after := range c.counters(b) {
+		totals[unit] += after - before[unit]
+	}
+}
+
+// measureRound gives each contender three seconds, because shorter rounds vary too much. They take
+// short turns, so that other load on the machine affects them alike.
+func measureRound(b *testing.B, all ...*contender) {
+	totals := map[*contender]map[string]float64{}
+	for _, c := range all {
+		totals[c] = map[string]float64{}
+	}
+	for range 10 {
+		for _, i := range rand.Perm(len(all)) {
+			all[i].takeTurn(b, totals[all[i]])
+		}
+	}
+	for c, total := range totals {
+		commits := total["commits"]
+		c.results["commits/s"] = append(c.results["commits/s"], commits/total["seconds"])
+		delete(total, "commits")
+		delete(total, "seconds")
+		for unit, used := range total {
+			c.results[unit] = append(c.results[unit], used/commits)
+		}
 	}
 }
 
@@ -56,7 +143,7 @@ func (c *contender) commitFor(b *testing.B, d time.Duration) float64 {
 	for _, t := range c.tables {
 		clients.Go(func() {
 			for ; time.Since(start) < d; commits.Add(1) {
-				t.setProperty(b, c.keyed)
+				c.commit(t, b)
 			}
 		})
 	}
@@ -64,56 +151,49 @@ func (c *contender) commitFor(b *testing.B, d time.Duration) float64 {
 	return float64(commits.Load())
 }
 
-// startContenders starts a server binary on a new database, and returns one contender without keys
-// and one with them.
-func startContenders(b *testing.B, name, binary, database string, clients int) []*contender {
-	var proxy *testkit.TCPProxy
-	dsn := "sqlite:" + filepath.Join(b.TempDir(), "catalog.db")
-	if database != "sqlite" {
-		dsn = testdb.Postgres(b).Database(b)
-	}
-	if database == "postgres-2ms" {
-		proxy, dsn = testdb.Postgres(b).Proxy(b, dsn)
-		proxy.SetDelay(2 * time.Millisecond)
-	}
-	s := startBinary(b, binary, newStorage(b.TempDir(), ""), "--catalog.dsn", dsn, "--catalog.max-pool-size=16")
-	tables := make([]*table, clients)
-	for i := range tables {
-		tables[i] = s.register(b, 10)
-	}
-	keyed := &contender{name: name + "-keyed", tables: tables, keyed: true, proxy: proxy}
-	keyed.commitFor(b, time.Second) // opens the connections
-	return []*contender{{name: name, tables: tables, proxy: proxy}, keyed}
-}
-
-// BenchmarkCommits compares the rates of small commits with and without keys. The results in
-// docs/testing.md are from an idle machine.
+// BenchmarkCommits compares small commits, with and without a key, to the same commits on a server
+// with keys disabled. A keyless append gets a mark, and a keyless property change doesn't.
+// docs/testing.md has the results.
 func BenchmarkCommits(b *testing.B) {
-	current := buildServer(b)
-	for _, database := range []string{"postgres", "postgres-2ms", "sqlite"} {
+	for _, c := range []struct {
+		name, database string
+		commit         func(*table, *testing.B)
+	}{
+		{"append", "postgres", (*table).appendAndExpire},
+		{"append", "postgres-2ms", (*table).appendAndExpire},
+		{"append", "two-phase-2ms", (*table).appendAndExpire},
+		{"append", "sqlite", (*table).appendAndExpire},
+		{"property", "postgres-2ms", (*table).setProperty},
+	} {
 		for _, clients := range []int{1, 16} {
-			b.Run(fmt.Sprintf("%s/%d-clients", database, clients), func(b *testing.B) {
-				all := startContenders(b, "commits", current, database, clients)
-				keyless, keyed := all[0], all[1]
-				var keyCost samples
+			b.Run(fmt.Sprintf("%s/%s/%d-clients", c.name, c.database, clients), func(b *testing.B) {
+				disabled := startContender(b, "disabled", c.database, clients, c.commit)
+				keyless := startContender(b, "keyless", c.database, clients, c.commit)
+				keyed := startContender(b, "keyed", c.database, clients, c.commit)
 				for b.Loop() {
-					for _, i := range rand.Perm(len(all)) {
-						all[i].measure(b)
-					}
-					round := len(keyCost)
-					keyCost = append(keyCost, keyed.rates[round]/keyless.rates[round])
+					measureRound(b, disabled, keyless, keyed)
 				}
 				b.ReportMetric(0, "ns/op") // hides the duration of a round
-				for _, c := range all {
-					b.ReportMetric(c.rates.quartile(2), c.name+"/s")
-					if c.proxy != nil {
-						b.ReportMetric(c.trips.quartile(2), c.name+"-trips")
-					}
+				for _, unit := range slices.Sorted(maps.Keys(disabled.results)) {
+					baseline := disabled.results[unit]
+					b.Logf("%s: disabled %v, keyless %s, keyed %s",
+						unit, baseline, keyless.results[unit].relativeTo(baseline), keyed.results[unit].relativeTo(baseline))
 				}
-				b.Logf("commits per second: %v without keys, %v with keys; ratio %v", keyless.rates, keyed.rates, keyCost)
 			})
 		}
 	}
+}
+
+// relativeTo formats s along with its per-round ratio to baseline, if that ratio is defined.
+func (s samples) relativeTo(baseline samples) string {
+	if slices.Contains(baseline, 0) {
+		return s.String()
+	}
+	var ratios samples
+	for round := range s {
+		ratios = append(ratios, s[round]/baseline[round])
+	}
+	return fmt.Sprintf("%v (ratio %v)", s, ratios)
 }
 
 // BenchmarkHotTable measures the loads of a table, alone and while 64 clients commit to another one. The database is
@@ -143,7 +223,7 @@ func BenchmarkHotTable(b *testing.B) {
 		for range 64 {
 			writers.Go(func() {
 				for !stop.Load() {
-					hot.setProperty(b, true)
+					hot.setProperty(b)
 				}
 			})
 		}

@@ -91,9 +91,7 @@ type server struct {
 // cpuTime returns the CPU time used by the server, excluding the JVM's compiler threads. Those stay
 // busy long after warm-up, but would be idle in a server that has been up for days.
 func (s server) cpuTime(b *testing.B) time.Duration {
-	var used unix.Timespec
-	check(b, unix.ClockGettime(int32(^s.process.PID()<<3|2), &used)) // the ID that clock_getcpuclockid(3) returns
-	total := time.Duration(used.Nano())
+	total := processCPUTime(b, s.process.PID())
 	for _, file := range s.compilers {
 		text, err := os.ReadFile(file)
 		check(b, err)
@@ -103,6 +101,12 @@ func (s server) cpuTime(b *testing.B) time.Duration {
 		total -= time.Duration(nanoseconds)
 	}
 	return total
+}
+
+func processCPUTime(b *testing.B, pid int) time.Duration {
+	var used unix.Timespec
+	check(b, unix.ClockGettime(int32(^pid<<3|2), &used)) // the ID that clock_getcpuclockid(3) returns
+	return time.Duration(used.Nano())
 }
 
 // compilerStatistics returns the /proc files that report the CPU time of a JVM's compiler threads.
@@ -120,6 +124,10 @@ func compilerStatistics(b *testing.B, pid int) (files []string) {
 	return files
 }
 
+// disableKeys selects the baseline for the cost of keys. A keyless request to a server with keys
+// enabled isn't one, because it still gets a transaction and may get a mark.
+const disableKeys = "--idempotency.enabled=false"
+
 func startOnceberg(b *testing.B, s storage, flags ...string) server {
 	binary := buildServer(b)
 	return startBinary(b, binary, s, flags...)
@@ -127,7 +135,7 @@ func startOnceberg(b *testing.B, s storage, flags ...string) server {
 
 // startBinary migrates the database with the given onceberg server binary, then starts it.
 func startBinary(b *testing.B, binary string, s storage, flags ...string) server {
-	cmd := exec.Command(binary, append(flags, "--listen=127.0.0.1:0", "--idempotency.enabled", "--log.level=error",
+	cmd := exec.Command(binary, append(flags, "--listen=127.0.0.1:0", "--log.level=error",
 		"--data-folder", b.TempDir(), "--catalog.warehouse", s.location)...)
 	cmd.Env = []string{"AWS_EC2_METADATA_DISABLED=true"}
 	migrate := exec.Command(binary, append([]string{"migrate"}, cmd.Args[1:]...)...)

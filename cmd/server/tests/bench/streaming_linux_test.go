@@ -26,6 +26,9 @@ func (s samples) String() string {
 	if len(s) == 0 {
 		return ""
 	}
+	if s.quartile(2) == 0 {
+		return "0"
+	}
 	return fmt.Sprintf("%.3g ±%.0f%%", s.quartile(2), 50*(s.quartile(3)-s.quartile(1))/s.quartile(2))
 }
 

@@ -86,12 +86,13 @@ func (s server) register(b *testing.B, snapshots int) *table {
 	return &table{s, namespace + "/tables/t", metadata, snapshots}
 }
 
-// appendSnapshot sends the commit of an append.
-func (t *table) appendSnapshot(b *testing.B, coding string) (rejections int) {
+// appendSnapshot sends the commit of an append. Each extra update must start with a comma.
+func (t *table) appendSnapshot(b *testing.B, coding string, extraUpdates ...string) (rejections int) {
 	t.snapshots++
 	return t.server.send(b, "POST", t.url, fmt.Sprintf(`{"requirements":[{"type":"assert-ref-snapshot-id","ref":"main","snapshot-id":%[1]d}],
 		"updates":[{"action":"add-snapshot","snapshot":{"snapshot-id":%[2]d,"parent-snapshot-id":%[1]d,"sequence-number":%[3]d,
 		"timestamp-ms":%[4]d,"manifest-list":"snap-%[2]d.avro","schema-id":0,"summary":{%[5]s}}},
-		{"action":"set-snapshot-ref","ref-name":"main","type":"branch","snapshot-id":%[2]d}]}`,
-		metadatatest.SnapshotID(t.snapshots-1), metadatatest.SnapshotID(t.snapshots), t.snapshots, time.Now().UnixMilli(), engineSummary), coding)
+		{"action":"set-snapshot-ref","ref-name":"main","type":"branch","snapshot-id":%[2]d}%[6]s]}`,
+		metadatatest.SnapshotID(t.snapshots-1), metadatatest.SnapshotID(t.snapshots), t.snapshots, time.Now().UnixMilli(),
+		engineSummary, strings.Join(extraUpdates, "")), coding)
 }
