@@ -5,10 +5,12 @@ import (
 	"log/slog"
 	"net/http"
 	"sync"
+	"time"
 
 	"github.com/onceberg/onceberg/runtime/internal/binding"
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/internal/recovery"
+	"github.com/onceberg/onceberg/runtime/internal/verdict"
 	"github.com/onceberg/onceberg/store"
 )
 
@@ -20,35 +22,42 @@ func (x *exchange) runKeylessCommit(ctx context.Context) error {
 	x.commit = x.recovery().IdentifyCommit(x.commitTarget())
 	// In another request's transaction, a store call could wait for that transaction's connection.
 	if x.g.marks != nil && x.commit.Key != "" && !isInTransaction(ctx) {
-		x.mark = x.g.marks.New(x.commit.Key, x.commit.Whole)
+		x.mark = x.g.marks.New(x.commit.Key, x.commit.Whole, x.commit.Principal, requestLog{x.g.cfg.Logger, x.state})
+		defer x.progress.finally(x.mark.StopRenewal)
 	}
-	isRepeat := x.repeatsCreation()
+	isRepeat := x.repeatsCreation(ctx)
 	x.g.commits.Start(x.commit)
 	x.state.markRecentCommit()
 	if isRepeat {
-		return x.settleAndSend(ctx, x.skipCreation(ctx), asKeylessCommit)
+		// The handler would send this conflict if the table still had its name. correctCommit turns it
+		// into a success, with the table if it can load one.
+		conflict := Errorf(http.StatusConflict, "", "This commit has already created its table")
+		return x.settleAndSend(ctx, x.failedAttempt(ctx, conflict), asKeylessCommit)
 	}
 	return x.settleAndSend(ctx, x.runBuffered(ctx), asKeylessCommit)
 }
 
 // repeatsCreation reports whether the commit has already created its table, and must not run again.
-func (x *exchange) repeatsCreation() bool {
-	if !x.recovery().MustNotRepeatCreation() || !x.awaitPermit() {
+func (x *exchange) repeatsCreation(ctx context.Context) bool {
+	if !x.recovery().MustNotRepeatCreation() || x.mark != nil && !x.awaitPermitBriefly() {
 		return false
 	}
-	defer x.caller.ReleasePermit()
-	return x.recovery().HasSucceeded()
+	hasSucceeded := x.recovery().HasSucceeded()
+	x.caller.ReleasePermit()
+	if hasSucceeded && x.state.position.ReliesOnHooks {
+		// The guard can't load the table, so if it is still there, only the handler can return it.
+		return x.reconcile(ctx).Trace != verdict.ResultShown
+	}
+	return hasSucceeded
 }
 
-// skipCreation returns what the handler would if the table still had its name. That is usually a
-// conflict, which correctCommit turns into a success, with the table if it can load one.
-func (x *exchange) skipCreation(ctx context.Context) *attempt {
-	if x.state.position.ReliesOnHooks {
-		if found := x.reconcile(ctx); found.success != nil {
-			return found.success
-		}
-	}
-	return x.failedAttempt(ctx, Errorf(http.StatusConflict, "", "This commit has already created its table"))
+// awaitPermitBriefly is awaitPermit for a store call that a commit can do without. A flood of rejected
+// callers would otherwise delay the valid ones.
+func (x *exchange) awaitPermitBriefly() bool {
+	ctx, cancel := context.WithTimeout(x.r.Context(), time.Second)
+	defer cancel()
+	x.lacksPermit = x.lacksPermit || !x.caller.AwaitPermit(ctx)
+	return !x.lacksPermit
 }
 
 // markOutcome returns what the mark says about an attempt that commits its transaction.
@@ -84,14 +93,18 @@ func (x *exchange) settleKeylessCommit(a *attempt) *attempt {
 	return x.correctCommit(a, false)
 }
 
-// stopInAuthentication reports whether a commit's context ended before the server accepted its
-// caller, and if so makes sure that it can't be applied. A timeout usually means an unknown outcome,
-// so anyone could otherwise leave a mark by hanging up.
+// stopInAuthentication reports whether a commit whose context has ended never got past an
+// authentication behind the guard, and if so makes sure that it can't be applied later. A timeout
+// usually means an unknown outcome, so anyone could otherwise leave a mark by hanging up.
 func (x *exchange) stopInAuthentication(a *attempt) bool {
 	if !a.timedOut || a.request == nil || !x.mayPrecedeAuthentication() || x.caller.IsAccepted() {
 		return false
 	}
-	return a.request.Revoke() || httpmsg.IsUnauthenticated(a.status)
+	if httpmsg.IsUnauthenticated(a.status) || a.status == http.StatusForbidden {
+		return true
+	}
+	// Further in, the handler may have the body from middleware that read it before the guard.
+	return x.state.position.IsBeforeAuthentication() && a.request.Revoke()
 }
 
 // startKeyedCommit remembers a commit that may be resent without its key. Call finish after

@@ -192,7 +192,7 @@ func TestRunningKeylessCommitIsKnownToOtherNodes(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			slow := func(w http.ResponseWriter, r *http.Request) error {
-				sleep(5 * time.Second)
+				sleep(20 * time.Second) // longer than a mark's lease
 				return test.handler(w, r)
 			}
 			first, other := twoNodes(t, newTransactionalStore(t), runtime.ModeTwoPhase, slow, 401)
@@ -203,7 +203,7 @@ func TestRunningKeylessCommitIsKnownToOtherNodes(t *testing.T) {
 			wantStatus(t, name+", DuckDB's resend while it runs", other.send(dataCommit(fromDuckDB2, 1, 0)), test.forDuckDB)
 			<-running
 			wantStatus(t, name+", Java's resend afterward", other.send(dataCommit(fromOldJava, 1, 0)), test.forJava)
-			if took := time.Since(start); took > 6*time.Second {
+			if took := time.Since(start); took > 21*time.Second {
 				t.Errorf("%s: the resends took %v, want them to end with the attempt", name, took)
 			}
 		})
@@ -255,6 +255,17 @@ func TestMarkCoversOnlyItsOwnRequest(t *testing.T) {
 		wantStatus(t, "another tenant", other.send(commit("b", tablePath, appended)), 401)
 		wantStatus(t, "another table", other.send(commit("a", tablePath+"2", appended)), 401)
 
+		// The user may select the tenant.
+		byUser := commit("a", tablePath, dataCommit(nil, 2, 0).body)
+		byUser.user = "ann"
+		first.send(byUser).want(200, "{}")
+		for range 2 { // the node then remembers the success
+			byUser.user = "bob"
+			wantStatus(t, "another user", other.send(byUser), 500)
+			byUser.user = "ann"
+			wantStatus(t, "the same user", other.send(byUser), 204)
+		}
+
 		// These bodies have no random ID, so each may be a new request.
 		for _, body := range []string{
 			`{"requirements":[],"updates":[{"action":"set-properties","updates":{"last-step":"add-snapshot"}}]}`,
@@ -291,6 +302,7 @@ func TestRejectedCallerLeavesNoMark(t *testing.T) {
 		"401 after a disconnect":          {server: rejectLate(401, false)},
 		"401 after a deadline":            {server: rejectLate(401, false), hasDeadline: true},
 		"401 after reading the body":      {server: rejectLate(401, true)},
+		"403 after reading the body":      {server: rejectLate(403, true)},
 		"interrupted authentication":      {server: rejectLate(500, false)},
 		"authentication behind a timeout": {server: http.TimeoutHandler(lateCommit, time.Minute, "")},
 	} {
@@ -310,6 +322,81 @@ func TestRejectedCallerLeavesNoMark(t *testing.T) {
 			wantStatus(t, name, other.send(dataCommit(fromOldJava, 1, 0)), 401)
 		})
 	}
+}
+
+// Such a handler never reads the request's body, but may have applied the commit.
+func TestHandlerWithGuardsCopyOfBodyKeepsMark(t *testing.T) {
+	t.Parallel()
+	for name, getBody := range map[string]func(*http.Request){
+		"RawBody":  func(r *http.Request) { runtime.RawBody(r.Context()) },
+		"ReadBody": func(r *http.Request) { _, _ = runtime.ReadBody(r) },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			server, other := twoNodes(t, newTransactionalStore(t), runtime.ModeTwoPhase, respondWith(200, "{}"), 401)
+			commit := dataCommit(fromOldJava, 1, 0)
+			var disconnect context.CancelFunc
+			commit.ctx, disconnect = context.WithCancel(t.Context())
+			server.http = runtime.Protect(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				getBody(r)
+				disconnect()
+				http.Error(w, "failed", http.StatusInternalServerError)
+			}), server.guard)
+			server.send(commit)
+			wantStatus(t, name, other.send(dataCommit(fromOldJava, 1, 0)), 500)
+		})
+	}
+}
+
+func TestCrashedAttemptDelaysResendBriefly(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := newTransactionalStore(t)
+		crashDuring(t, s.Store, &smallCatalog{status: 500, readStatus: 500}, 0, dataCommit(fromOldJava, 1, 0))
+		_, other := twoNodes(t, s, runtime.ModeTwoPhase, respondWith(200, "{}"), 401)
+		start := time.Now()
+		wantStatus(t, "the resend", other.send(dataCommit(fromDuckDB2, 1, 0)), 500)
+		if took := time.Since(start); took > 10*time.Second {
+			t.Errorf("the resend took %v, want at most 10s", took)
+		}
+	})
+}
+
+// Middleware before the guard can hold the only connection until the handler has returned.
+func TestSuccessIsMarkedWhileReservationsHang(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		records := newTransactionalStore(t)
+		s := &hangingStore{Exclusive: exclusiveStore{records}}
+		server := newServerWithStore(t, s, func(w http.ResponseWriter, r *http.Request) error {
+			s.hangs = false
+			return respondWith(200, "{}")(w, r)
+		})
+		_, other := twoNodes(t, records, runtime.ModeTwoPhase, respondWith(200, "{}"), 401)
+		var waited time.Duration
+		for snapshot := range 300 {
+			s.hangs = true
+			start := time.Now()
+			server.send(dataCommit(fromDuckDB2, snapshot, 0)).want(200, "{}")
+			waited += time.Since(start)
+			wantStatus(t, "the resend", other.send(dataCommit(fromDuckDB2, snapshot, 0)), 204)
+			sleep(time.Second)
+		}
+		if waited > 15*time.Second {
+			t.Errorf("300 commits waited %v in all, want at most 15s", waited)
+		}
+	})
+}
+
+func TestCommitSurvivesFailedWriteOfItsMark(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := newTransactionalStore(t)
+		s.commitErr = errConnection // only Transact writes a record
+		server, _ := twoNodes(t, s, runtime.ModeTransactional, respondWith(200, "{}"), 401)
+		server.send(dataCommit(fromOldJava, 1, 0)).want(200, "{}")
+		server.send(dataCommit(fromOldJava, 2, 0)).want(200, "{}")
+		server.wantRuns(3)
+	})
 }
 
 // The server reads the body before it authenticates, so the guard rejects a large one itself.

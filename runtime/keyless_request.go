@@ -100,18 +100,18 @@ func (x *exchange) needsTransaction(ctx context.Context) bool {
 
 // runBuffered runs the handler of a keyless request and buffers its response.
 func (x *exchange) runBuffered(ctx context.Context) *attempt {
-	if !x.needsTransaction(ctx) && x.mark == nil {
-		return x.runHandler(ctx, x.handler)
-	}
-	if !x.awaitPermit() {
-		x.mark = nil // without a permit, checking the failure must not read the store either
-		return x.failedAttempt(ctx, unavailableError("client-disconnected", "The request was not executed", nil))
-	}
-	defer x.caller.ReleasePermit()
 	if x.needsTransaction(ctx) {
+		if !x.awaitPermit() {
+			x.lacksPermit = x.mark != nil
+			return x.failedAttempt(ctx, unavailableError("client-disconnected", "The request was not executed", nil))
+		}
+		defer x.caller.ReleasePermit()
 		return x.runInTransaction(ctx)
 	}
-	x.logMarkError(x.mark.Begin(ctx))
+	if x.mark != nil && x.awaitPermitBriefly() {
+		defer x.caller.ReleasePermit()
+		x.logMarkError(x.mark.Begin(ctx))
+	}
 	return x.runHandler(ctx, x.handler)
 }
 

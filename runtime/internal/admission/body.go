@@ -52,6 +52,7 @@ type Body struct {
 // The states of a Body.
 const (
 	bodyUnread = iota
+	bodyCopied // see NoteCopy
 	bodyRead
 	bodyRevoked
 )
@@ -66,9 +67,16 @@ func (b *Body) WasRead() bool { return b.state.Load() == bodyRead }
 // middleware, the server may still be working on a request after its response.
 func (b *Body) Revoke() bool { return b.state.CompareAndSwap(bodyUnread, bodyRevoked) }
 
+// NoteCopy records that the server got the guard's copy of the body instead of reading it. It returns
+// false if the body has been revoked.
+func (b *Body) NoteCopy() bool {
+	b.state.CompareAndSwap(bodyUnread, bodyCopied)
+	return b.state.Load() != bodyRevoked
+}
+
 // Read implements io.Reader.
 func (b *Body) Read(p []byte) (int, error) {
-	if b.state.CompareAndSwap(bodyUnread, bodyRead) {
+	if b.state.CompareAndSwap(bodyUnread, bodyRead) || b.state.CompareAndSwap(bodyCopied, bodyRead) {
 		b.permit.release()
 	}
 	if !b.WasRead() {

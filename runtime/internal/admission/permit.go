@@ -7,10 +7,8 @@ import (
 	"time"
 )
 
-// AwaitPermit blocks until the request may use the store. It returns false if the client
-// disconnects first.
-func (c *Caller) AwaitPermit() (ok bool) {
-	ctx := c.Request.Context()
+// AwaitPermit blocks until the request may use the store. It returns false if ctx is done first.
+func (c *Caller) AwaitPermit(ctx context.Context) (ok bool) {
 	switch {
 	case !isWithin(&c.Recent.lastRejection, permitsNeededFor), c.IsAccepted():
 		c.permit = nil

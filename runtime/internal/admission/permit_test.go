@@ -14,7 +14,7 @@ import (
 func waitOf(t *testing.T, c *admission.Caller) time.Duration {
 	t.Helper()
 	start := time.Now()
-	equal(t, "AwaitPermit", c.AwaitPermit(), true)
+	equal(t, "AwaitPermit", c.AwaitPermit(c.Request.Context()), true)
 	return time.Since(start)
 }
 
@@ -41,7 +41,7 @@ func TestUnknownCallerPermitWaitTime(t *testing.T) {
 			recent := admission.NewCallers()
 			newCaller(recent, "invalid").NoteRefused()
 			holder := newCaller(recent, "alice")
-			holder.AwaitPermit()
+			holder.AwaitPermit(holder.Request.Context())
 			c.holder(holder)
 			equal(t, "wait if the holder "+name, waitOf(t, newCaller(recent, "bob")), c.want)
 		})
@@ -52,7 +52,7 @@ func TestOnlyUnknownCallersWaitAfterRecentRejection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		recent := admission.NewCallers()
 		waitOfTwo := func(token string) time.Duration {
-			newCaller(recent, token).AwaitPermit()
+			newCaller(recent, token).AwaitPermit(t.Context())
 			return waitOf(t, newCaller(recent, token))
 		}
 		equal(t, "before a refusal", waitOfTwo("bob"), 0)
@@ -75,7 +75,7 @@ func TestNewTokenOvertakesRejectedCallers(t *testing.T) {
 			refused := newCaller(recent, "invalid")
 			refused.Request = refused.Request.WithContext(ctx)
 			go func() {
-				if refused.AwaitPermit() {
+				if refused.AwaitPermit(refused.Request.Context()) {
 					admitted.Add(1)
 				}
 			}()
@@ -101,7 +101,7 @@ func TestHandlerRejectionDoesNotDelayOtherCallers(t *testing.T) {
 			recent := admission.NewCallers()
 			r := admission.Request{Caller: newCaller(recent, c.token)}
 			r.Classify(admission.Response{Status: c.status})
-			newCaller(recent, "bob").AwaitPermit()
+			newCaller(recent, "bob").AwaitPermit(t.Context())
 			equal(t, "wait after "+name, waitOf(t, newCaller(recent, "carol")), 0)
 		})
 	}

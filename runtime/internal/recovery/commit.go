@@ -84,7 +84,7 @@ func (r *Recovery) IsDataCommit() bool {
 
 // HasSucceeded reports whether any node saw another attempt of a keyless commit succeed.
 func (r *Recovery) HasSucceeded() bool {
-	others, _ := r.otherAttempts(Attempt{}, false)
+	others, _, _ := r.Commits.others(r.HTTP.Context(), r.Marks, r.Commit, lookup{isOptional: true})
 	return others.Succeeded
 }
 
@@ -114,7 +114,8 @@ func (r *Recovery) searchCommit(a Attempt) (verdict.Search, httpmsg.Object) {
 	if state.request == nil {
 		state = r.findCommit(request)
 	}
-	others, hasWaited := r.otherAttempts(a, !state.InEffect && r.engine().AcceptsBareSuccess())
+	isUndecided := !state.InEffect && !state.Superseded && !state.failsRequirement()
+	others, hasWaited := r.otherAttempts(a, isUndecided && r.engine().AcceptsBareSuccess())
 	if hasWaited {
 		state = r.findCommit(request)
 	}
@@ -159,8 +160,11 @@ func (r *Recovery) searchAttempts(a Attempt) verdict.Search {
 // down, another node may have applied it. A conflict stands even so, because otherwise no writer
 // could rebase during the outage.
 func (r *Recovery) otherAttempts(a Attempt, shouldWait bool) (_ CommitHistory, hasWaited bool) {
-	others, hasWaited, err := r.Commits.others(r.HTTP.Context(), r.Marks, r.Commit, shouldWait)
-	others.MayBeApplied = others.MayBeApplied || err != nil && a.Status != http.StatusConflict
+	isConflict := a.Status == http.StatusConflict
+	others, hasWaited, err := r.Commits.others(r.HTTP.Context(), r.Marks, r.Commit, lookup{shouldWait: shouldWait, isOptional: isConflict})
+	if err != nil && !isConflict {
+		others.MayBeApplied = true
+	}
 	return others, hasWaited
 }
 

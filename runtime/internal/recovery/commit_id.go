@@ -2,11 +2,14 @@ package recovery
 
 import (
 	"bytes"
+	"context"
+	"crypto/sha256"
 	"net/http"
 
 	"github.com/onceberg/onceberg/runtime/internal/admission"
 	"github.com/onceberg/onceberg/runtime/internal/binding"
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/identity"
 	"github.com/onceberg/onceberg/runtime/internal/outcome"
 	"github.com/onceberg/onceberg/store"
 )
@@ -16,6 +19,21 @@ type CommitID struct {
 	// Key covers only as much of the body as the guard reads for a rejected caller, so two large
 	// commits may share it. Whole covers all of it.
 	Key, Whole string
+	// Principal is the digest of the caller's name, as in store.Binding.
+	Principal store.Hash
+}
+
+// anonymous is the digest of a caller without a principal, such as one whose token has expired.
+var anonymous store.Hash = sha256.Sum256(nil)
+
+func principalOf(ctx context.Context) store.Hash {
+	return sha256.Sum256([]byte(identity.Principal(ctx)))
+}
+
+// mayBeFrom reports whether principal may be the commit's caller. Another user's success says nothing
+// about this commit, because the same URL may lead to another tenant's table.
+func (id CommitID) mayBeFrom(principal store.Hash) bool {
+	return id.Principal == principal || id.Principal == anonymous || principal == anonymous
 }
 
 // IdentifyCommit returns the ID of the request's commit, or zero if the same body may be a new
@@ -28,7 +46,7 @@ func (r *Recovery) IdentifyCommit(target string) CommitID {
 	if request := r.parseCommit(); request != nil && !request.IsRecognizable() {
 		return CommitID{}
 	}
-	return CommitIDOf(target, r.Body)
+	return CommitIDOf(r.HTTP.Context(), target, r.Body)
 }
 
 // mayHaveRandomIDs reports whether a commit may add a snapshot or create a table, in which case an
@@ -38,14 +56,14 @@ func mayHaveRandomIDs(body []byte) bool {
 	return isCompressed || bytes.Contains(body, []byte(`"add-snapshot"`)) || bytes.Contains(body, []byte(`"assert-create"`))
 }
 
-// CommitIDOf returns the ID of a commit. target identifies its URL and tenant.
-func CommitIDOf(target string, body []byte) CommitID {
+// CommitIDOf returns the ID of a commit by the caller in ctx. target identifies its URL and tenant.
+func CommitIDOf(ctx context.Context, target string, body []byte) CommitID {
 	hash := binding.NewCommitHash(target)
 	end := min(len(body), admission.MaxAnonymousBody)
 	_, _ = hash.Write(body[:end])
 	key := hash.Key()
 	_, _ = hash.Write(body[end:])
-	return CommitID{Key: key, Whole: hash.Key()}
+	return CommitID{Key: key, Whole: hash.Key(), Principal: principalOf(ctx)}
 }
 
 // RouteID returns an ID shared by all in-flight commits to a path. It is for the outer layer, which
@@ -61,7 +79,7 @@ func (id CommitID) Success() store.Outcome {
 
 // succeededIn reports whether record, which may be nil, holds a success of this very commit.
 func (id CommitID) succeededIn(record *store.Record) bool {
-	if record == nil || !record.Final() {
+	if record == nil || !record.Final() || !id.mayBeFrom(record.Binding.Principal) {
 		return false
 	}
 	return httpmsg.IsSuccess(record.Outcome.Status) && outcome.NoteOf(record.Outcome).Commit == id.Whole

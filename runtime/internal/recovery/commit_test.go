@@ -186,7 +186,7 @@ func TestNodeRemembersRejectedCallersCommit(t *testing.T) {
 			r.Header.Set("User-Agent", engine)
 			return commits.AfterRefusal(t.Context(), recovery.RefusedCommit{HTTP: r, Target: target, Status: 403})
 		}
-		id := recovery.CommitIDOf(table, []byte(commit))
+		id := recovery.CommitIDOf(t.Context(), table, []byte(commit))
 		commits.Start(id)
 		equal(t, "while it runs", refuse(table, ""), recovery.CommitHistory{MayBeApplied: true})
 		equal(t, "for another table", refuse("/other", ""), recovery.CommitHistory{})

@@ -18,12 +18,18 @@ type RecentCommits struct {
 
 	running      counter[string]
 	mu           sync.Mutex
-	newer, older map[string]CommitHistory // older is dropped when newer is full
+	newer, older map[string]recentCommit // older is dropped when newer is full
+}
+
+// recentCommit is a commit that may have been applied.
+type recentCommit struct {
+	succeeded bool
+	principal store.Hash // of the attempt that succeeded
 }
 
 // Marks reads the records of all nodes' commits; see reservation.Marks.
 type Marks interface {
-	Load(ctx context.Context, key string) (*store.Record, error)
+	Load(ctx context.Context, key string, isOptional bool) (*store.Record, error)
 	Await(ctx context.Context, held *store.Record) *store.Record
 }
 
@@ -40,30 +46,37 @@ func (c *RecentCommits) Finish(id CommitID, result CommitHistory) {
 	// Decrement last, so that remembered always sees the attempt as either running or finished.
 	defer c.running.add(id.Key, -1)
 	if result.MayBeApplied {
-		c.remember(id, result)
+		c.remember(id, recentCommit{result.Succeeded, id.Principal})
 	}
 }
 
-func (c *RecentCommits) remember(id CommitID, result CommitHistory) {
+func (c *RecentCommits) remember(id CommitID, commit recentCommit) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.newer == nil || len(c.newer) >= maxRecentCommits {
 		c.older = c.newer
-		c.newer = map[string]CommitHistory{}
+		c.newer = map[string]recentCommit{}
 	}
-	result.Succeeded = result.Succeeded || c.newer[id.Whole].Succeeded
-	c.newer[id.Key] = CommitHistory{MayBeApplied: true}
-	c.newer[id.Whole] = result
+	if !c.newer[id.Whole].succeeded {
+		c.newer[id.Key] = recentCommit{}
+		c.newer[id.Whole] = commit
+	}
 }
 
 // remembered returns the history of a commit's running and finished attempts on this node.
 func (c *RecentCommits) remembered(id CommitID) CommitHistory {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return CommitHistory{
-		MayBeApplied: c.isRunning(id) || c.newer[id.Key].MayBeApplied || c.older[id.Key].MayBeApplied,
-		Succeeded:    c.newer[id.Whole].Succeeded || c.older[id.Whole].Succeeded,
+	history := CommitHistory{MayBeApplied: c.isRunning(id)}
+	for _, commits := range []map[string]recentCommit{c.newer, c.older} {
+		if _, ok := commits[id.Key]; ok {
+			history.MayBeApplied = true
+		}
+		if commit := commits[id.Whole]; commit.succeeded && id.mayBeFrom(commit.principal) {
+			history.Succeeded = true
+		}
 	}
+	return history
 }
 
 func (c *RecentCommits) isRunning(id CommitID) bool { return c.running.add(id.Key, 0) > 0 }
@@ -82,27 +95,33 @@ func (c *RecentCommits) Await(ctx context.Context, id CommitID) (hasWaited bool)
 	return hasWaited
 }
 
+// lookup says how much a caller needs to know about a commit's other attempts.
+type lookup struct {
+	shouldWait bool // for running attempts to finish
+	isOptional bool // see reservation.Marks.Load
+}
+
 // others returns the history of a commit's attempts on all nodes, or on this one if marks is nil or
-// fails. If shouldWait is true, it first waits for running attempts.
-func (c *RecentCommits) others(ctx context.Context, marks Marks, id CommitID, shouldWait bool) (_ CommitHistory, hasWaited bool, _ error) {
+// fails.
+func (c *RecentCommits) others(ctx context.Context, marks Marks, id CommitID, how lookup) (_ CommitHistory, hasWaited bool, _ error) {
 	if id == (CommitID{}) {
 		return CommitHistory{}, false, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.MaxWait)
 	defer cancel()
-	hasWaited = shouldWait && c.Await(ctx, id)
+	hasWaited = how.shouldWait && c.Await(ctx, id)
 	history := c.remembered(id)
 	if marks == nil || history.Succeeded {
 		return history, hasWaited, nil
 	}
-	record, err := marks.Load(ctx, id.Key)
-	if shouldWait && record != nil && !record.Final() && !record.LeaseExpired {
+	record, err := marks.Load(ctx, id.Key, how.isOptional)
+	if how.shouldWait && record != nil && !record.Final() && !record.LeaseExpired {
 		record, hasWaited = marks.Await(ctx, record), true
 	}
 	history.MayBeApplied = history.MayBeApplied || record != nil
 	history.Succeeded = id.succeededIn(record)
 	if history.Succeeded {
-		c.remember(id, history) // the request may ask again, and the store may fail by then
+		c.remember(id, recentCommit{true, record.Binding.Principal}) // the request may ask again, and the store may fail by then
 	}
 	return history, hasWaited, err
 }

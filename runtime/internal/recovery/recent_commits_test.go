@@ -3,6 +3,7 @@ package recovery_test
 import (
 	"bytes"
 	"compress/gzip"
+	"context"
 	"io"
 	"net/http/httptest"
 	"strconv"
@@ -28,7 +29,7 @@ func (c *catalog) receiveKeyless(engine, operationID, body string) *recovery.Rec
 }
 
 func rememberCommit(commits *recovery.RecentCommits, body string, result recovery.CommitHistory) {
-	id := recovery.CommitIDOf(table, []byte(body))
+	id := recovery.CommitIDOf(context.Background(), table, []byte(body))
 	commits.Start(id)
 	commits.Finish(id, result)
 }

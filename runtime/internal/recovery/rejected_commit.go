@@ -77,11 +77,12 @@ func (c *RecentCommits) earlierAttempts(ctx context.Context, rejected RefusedCom
 	}
 	hash := binding.NewCommitHash(rejected.Target)
 	size, _ := io.Copy(hash, io.LimitReader(io.MultiReader(bytes.NewReader(start), body), admission.MaxAnonymousBody))
-	key := hash.Key()
-	earlier := c.history(ctx, rejected, CommitID{Key: key, Whole: key}, shouldWait)
+	id := CommitID{Key: hash.Key(), Whole: hash.Key(), Principal: principalOf(ctx)}
+	earlier := c.history(ctx, rejected, id, shouldWait)
 	if size == admission.MaxAnonymousBody && wantsSuccess && earlier.MayBeApplied { // a success needs the whole body
 		_, _ = io.Copy(hash, io.LimitReader(body, rejected.MaxBody-size+1))
-		return c.history(ctx, rejected, CommitID{Key: key, Whole: hash.Key()}, shouldWait)
+		id.Whole = hash.Key()
+		return c.history(ctx, rejected, id, shouldWait)
 	}
 	return earlier
 }
@@ -89,17 +90,17 @@ func (c *RecentCommits) earlierAttempts(ctx context.Context, rejected RefusedCom
 // history returns what this node and the store know about the rejected commit id.
 func (c *RecentCommits) history(ctx context.Context, rejected RefusedCommit, id CommitID, shouldWait bool) CommitHistory {
 	if !rejected.HasKey {
-		history, _, err := c.others(ctx, rejected.Marks, id, shouldWait)
+		history, _, err := c.others(ctx, rejected.Marks, id, lookup{shouldWait: shouldWait})
 		history.MayBeApplied = history.MayBeApplied || err != nil
 		return history
 	}
 
 	// A keyed commit has no mark, but its record names the commit too.
-	history, _, _ := c.others(ctx, nil, id, shouldWait)
+	history, _, _ := c.others(ctx, nil, id, lookup{shouldWait: shouldWait})
 	if history.Succeeded || rejected.Marks == nil || rejected.Key == "" {
 		return history
 	}
-	record, _ := rejected.Marks.Load(ctx, rejected.Key) // the guard checks a key's record again, and reports the error
+	record, _ := rejected.Marks.Load(ctx, rejected.Key, false) // the guard checks a key's record again, and reports the error
 	return CommitHistory{MayBeApplied: history.MayBeApplied || record != nil, Succeeded: id.succeededIn(record)}
 }
 

@@ -47,11 +47,7 @@ type Log interface{ Logger() *slog.Logger }
 
 // Load returns the record for key, or nil if there is none.
 func (keys *Keys) Load(ctx context.Context, key string) (*store.Record, error) {
-	return load(ctx, keys.Store, key)
-}
-
-func load(ctx context.Context, records store.Store, key string) (*store.Record, error) {
-	record, err := records.Load(ctx, key)
+	record, err := keys.Store.Load(ctx, key)
 	if errors.Is(err, store.ErrNotFound) {
 		return nil, nil
 	}

@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/onceberg/onceberg/internal/wait"
@@ -15,10 +14,10 @@ import (
 const (
 	// markTimeout limits each write of a mark. It is short, because the commit goes ahead anyway.
 	markTimeout = 2 * time.Second
-	// markPause is how long new commits go without marks after a write has timed out.
-	markPause = 5 * time.Second
-	// pausedLoadTimeout limits a read during that pause. Often only writes hang.
-	pausedLoadTimeout = 250 * time.Millisecond
+	// optionalLoadTimeout limits a read that a commit can do without, while writes are timing out.
+	optionalLoadTimeout = 250 * time.Millisecond
+	// markLease is how long a crashed node's attempt appears to be running, unless it had a transaction.
+	markLease = 8 * time.Second
 )
 
 // Marks holds the records of commits without a key. A mark is only evidence for other nodes: unlike
@@ -29,43 +28,34 @@ const (
 //	expired   an attempt's outcome is unknown
 //	final     an attempt has ended with the record's status
 type Marks struct {
-	Store store.Store
+	Keys *Keys
 	// Exclusive is set if keyless commits run in the store's transaction.
 	Exclusive store.Exclusive
-	// Lease is the longest time that an attempt counts as running. It is never renewed.
+	// Lease is for a transaction without a deadline.
 	Lease, Retain time.Duration
 
-	pauseEnd atomic.Pointer[time.Time] // nil unless the store hangs
+	// Reservations have their own breaker, because they may hang when nothing else does: middleware
+	// before the guard can hold the connection that they wait for.
+	reservations, successes breaker
 }
 
-// admit reports whether a new attempt may write its mark. While the store hangs, only one attempt
-// per pause does.
-func (marks *Marks) admit() bool {
-	end := marks.pauseEnd.Load()
-	if end == nil {
-		return true
-	}
-	return time.Now().After(*end) && marks.pauseEnd.CompareAndSwap(end, new(time.Now().Add(markPause)))
-}
+// longestReservationPause may be long, because a success is marked even without a reservation.
+const longestReservationPause = 5 * time.Minute
 
-// noteWrite starts a pause after a write that timed out, and ends it after any other.
-func (marks *Marks) noteWrite(hasTimedOut bool) {
-	var end *time.Time
-	if hasTimedOut {
-		end = new(time.Now().Add(markPause))
-	}
-	marks.pauseEnd.Store(end)
-}
-
-// Load returns the record for key, or nil if there is none.
-func (marks *Marks) Load(ctx context.Context, key string) (*store.Record, error) {
+// Load returns the record for key, or nil if there is none. isOptional means that the caller has a
+// reasonable response without it.
+func (marks *Marks) Load(ctx context.Context, key string, isOptional bool) (*store.Record, error) {
 	timeout := StoreTimeout
-	if end := marks.pauseEnd.Load(); end != nil && time.Now().Before(*end) {
-		timeout = pausedLoadTimeout
+	if isOptional && marks.reservations.isOpen() {
+		timeout = optionalLoadTimeout
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
-	return load(ctx, marks.Store, key)
+	record, err := marks.Keys.Load(ctx, key)
+	if isOptional && timeout == StoreTimeout && ctx.Err() != nil {
+		marks.reservations.note(true)
+	}
+	return record, err
 }
 
 // Await polls a held mark until its attempt has ended, and returns its new record, which may be nil.
@@ -85,7 +75,7 @@ func (marks *Marks) Await(ctx context.Context, held *store.Record) *store.Record
 
 func (marks *Marks) poll(ctx context.Context, held *store.Record) (*store.Record, error) {
 	if marks.Exclusive == nil {
-		return marks.Load(ctx, held.Key)
+		return marks.Load(ctx, held.Key, false)
 	}
 	// Only Transact can tell that a transaction died with its node, and then deletes its reservation.
 	claim := marks.newClaim(held.Key, held.Binding)
@@ -96,95 +86,116 @@ func (marks *Marks) poll(ctx context.Context, held *store.Record) (*store.Record
 }
 
 func (marks *Marks) newClaim(key string, binding store.Binding) store.Claim {
-	return store.Claim{
-		Key: key, Token: store.NewToken(), Binding: binding, Lease: marks.Lease, Retain: marks.Retain,
-		NoTakeover: marks.Exclusive != nil, // a rollback says nothing about a two-phase node's attempt
+	claim := store.Claim{Key: key, Token: store.NewToken(), Binding: binding, Lease: markLease, Retain: marks.Retain}
+	if marks.Exclusive != nil {
+		claim.Lease = marks.Lease
+		claim.NoTakeover = true // a rollback says nothing about a two-phase node's attempt
 	}
+	return claim
 }
 
 // Mark is one attempt's access to a commit's mark. Call Begin or Transact, and then Succeed or Fail.
 type Mark struct {
 	*Marks
-	claim store.Claim
+	key Key
 
 	isHeld      bool // Begin may have acquired the reservation
 	isTakenOver bool // it did so from an attempt with an unknown outcome
-	isDone      bool // there is nothing more to write
+	isFinal     bool // Transact has stored the outcome
 }
 
 // New returns a Mark that is not yet stored. digest tells apart the commits that share key.
-func (marks *Marks) New(key, digest string) *Mark {
-	binding := store.Binding{Operation: "commit without a key", Request: sha256.Sum256([]byte(digest))}
-	return &Mark{Marks: marks, claim: marks.newClaim(key, binding)}
+func (marks *Marks) New(key, digest string, principal store.Hash, log Log) *Mark {
+	binding := store.Binding{Operation: "commit without a key", Principal: principal, Request: sha256.Sum256([]byte(digest))}
+	return &Mark{Marks: marks, key: marks.Keys.New(marks.newClaim(key, binding), log)}
 }
 
 // Begin reserves the mark before an attempt without a transaction, unless another attempt holds it.
+// It renews the lease until StopRenewal.
 func (m *Mark) Begin(ctx context.Context) error {
-	m.isDone = !m.admit()
-	return m.write(ctx, func(ctx context.Context) error {
-		reserved, err := m.Store.Reserve(ctx, m.claim)
+	if !m.reservations.admit(longestReservationPause) {
+		return nil
+	}
+	return write(ctx, &m.reservations, func(ctx context.Context) error {
+		reserved, err := m.Keys.Store.Reserve(ctx, m.key.Claim)
 		m.isHeld = reserved.Acquired || err != nil // a failed call may have taken effect
 		m.isTakenOver = reserved.TakenOver
+		if reserved.Acquired {
+			m.key.StartRenewal(markLease)
+		}
 		return err
 	})
 }
 
+// StopRenewal lets the reservation from Begin expire. It may be called more than once.
+func (m *Mark) StopRenewal() { m.key.StopRenewal() }
+
 // Transact commits mutation together with the mark, which gets outcome. If the mark exists or can't
-// be reserved in time, the transaction runs without it.
+// be written, the transaction runs without it.
 func (m *Mark) Transact(ctx context.Context, mutation func(context.Context) error, outcome func() store.Outcome) error {
-	m.isDone = !m.admit()
-	if m.isDone {
+	if !m.reservations.admit(longestReservationPause) {
 		return m.Exclusive.RunInTransaction(ctx, mutation)
 	}
 
-	// A deadline would also limit the mutation.
-	reserving, giveUp := context.WithCancel(ctx)
+	reserving, giveUp := context.WithCancel(ctx) // a deadline would also limit the mutation
 	defer giveUp()
-	timer := time.AfterFunc(markTimeout, giveUp)
-	isInTime := sync.OnceValue(timer.Stop)
-	hasRun := false
-	holder, err := m.Exclusive.Transact(reserving, m.claim, func(ctx context.Context) (store.Outcome, store.Decision, error) {
+	isInTime := sync.OnceValue(time.AfterFunc(markTimeout, giveUp).Stop)
+	var hasRun bool
+	var mutationErr error
+	holder, err := m.Exclusive.Transact(reserving, m.key.Claim, func(ctx context.Context) (store.Outcome, store.Decision, error) {
 		hasRun = isInTime()
 		if !hasRun {
 			return store.Outcome{}, store.Abort, nil
 		}
-		if err := mutation(ctx); err != nil {
-			return store.Outcome{}, store.Abort, err
+		if mutationErr = mutation(ctx); mutationErr != nil {
+			return store.Outcome{}, store.Abort, mutationErr
 		}
 		return outcome(), store.Commit, nil
 	})
-	m.noteWrite(!isInTime())
+	m.reservations.note(!isInTime())
 
 	switch {
 	case !hasRun:
 		return m.Exclusive.RunInTransaction(ctx, mutation)
 	case holder != nil:
 		return store.ErrLeaseLost
+	case mutationErr == nil && ctx.Err() == nil && mayBeCausedByMark(err):
+		err = m.Exclusive.RunInTransaction(ctx, mutation)
+		m.reservations.note(err == nil) // spares the next commits their second run
+		return err
 	}
-	m.isDone = err == nil
+	m.isFinal = err == nil
 	return err
+}
+
+// mayBeCausedByMark reports whether a transaction was rolled back, and might commit without its mark.
+// After a lost lease it must not, because a rejected resend may have been told that it is dead.
+func mayBeCausedByMark(err error) bool {
+	return err != nil && !errors.Is(err, store.ErrUnknownOutcome) && !errors.Is(err, store.ErrLeaseLost) && !errors.Is(err, store.ErrBusy)
 }
 
 // Succeed finalizes the mark with outcome, even if another attempt holds it. That attempt may have
 // crashed, or may release the mark after conflicting with this one.
 func (m *Mark) Succeed(ctx context.Context, outcome store.Outcome) error {
-	finalize := func(ctx context.Context, holder store.Token) error {
-		return m.Store.Finalize(ctx, m.claim.Key, holder, outcome, m.Retain)
+	m.StopRenewal()
+	if m.isFinal || !m.successes.admit(firstPause) {
+		return nil
 	}
-	return m.write(ctx, func(ctx context.Context) error {
+	records, claim := m.Keys.Store, m.key.Claim
+	return write(ctx, &m.successes, func(ctx context.Context) error {
 		err := store.ErrLeaseLost
 		if m.isHeld {
-			err = finalize(ctx, m.claim.Token)
+			err = records.Finalize(ctx, claim.Key, claim.Token, outcome, claim.Retain)
 		}
 		for tries := 0; errors.Is(err, store.ErrLeaseLost) && tries < 2; tries++ { // the holder may end in between
 			var reserved store.Reservation
-			reserved, err = m.Store.Reserve(ctx, m.claim)
+			reserved, err = records.Reserve(ctx, claim)
 			switch other := reserved.Existing; {
 			case err != nil:
 			case reserved.Acquired:
-				err = finalize(ctx, m.claim.Token)
-			case !other.Final() && other.Binding.Same(m.claim.Binding):
-				err = finalize(ctx, other.Token)
+				err = records.Finalize(ctx, claim.Key, claim.Token, outcome, claim.Retain)
+			case other != nil && !other.Final() && other.Binding.Same(claim.Binding):
+				err = records.Finalize(ctx, claim.Key, other.Token, outcome, claim.Retain)
 			}
 		}
 		return err
@@ -194,40 +205,36 @@ func (m *Mark) Succeed(ctx context.Context, outcome store.Outcome) error {
 // Fail ends the reservation from Begin. It deletes the mark unless this attempt or an earlier one
 // may have been applied.
 func (m *Mark) Fail(ctx context.Context, mayBeApplied bool) error {
+	m.StopRenewal()
 	if !m.isHeld {
 		return nil
 	}
 	m.isHeld = false
-	err := m.write(ctx, func(ctx context.Context) error {
-		if mayBeApplied || m.isTakenOver {
-			return m.Store.Renew(ctx, m.claim.Key, m.claim.Token, 0)
-		}
-		return m.Store.Release(ctx, m.claim.Key, m.claim.Token)
-	})
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), markTimeout)
+	defer cancel()
+	err := m.key.write(ctx, ending{isRelease: !mayBeApplied && !m.isTakenOver})
 	if errors.Is(err, store.ErrLeaseLost) {
 		return nil
 	}
 	return err
 }
 
-// write calls change, which continues after a disconnect, because that is when the client resends.
-func (m *Mark) write(ctx context.Context, change func(context.Context) error) error {
-	if m.isDone {
-		return nil
-	}
+// write calls change and tells b whether it hung. change continues after a disconnect, because that
+// is when the client resends.
+func write(ctx context.Context, b *breaker, change func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), markTimeout)
 	defer cancel()
 	start := time.Now()
 	err := change(ctx)
-	m.noteWrite(err != nil && time.Since(start) >= markTimeout/2) // a store may stop retrying before the deadline
+	b.note(err != nil && time.Since(start) >= markTimeout/2) // a store may stop retrying before the deadline
 	return err
 }
 
 // Load is like Marks.Load, but ignores this attempt's own reservation, which a slow store may still
 // hold. It would turn a true conflict into "state unknown".
-func (m *Mark) Load(ctx context.Context, key string) (*store.Record, error) {
-	record, err := m.Marks.Load(ctx, key)
-	if record != nil && !record.Final() && record.Token == m.claim.Token && !m.isTakenOver {
+func (m *Mark) Load(ctx context.Context, key string, isOptional bool) (*store.Record, error) {
+	record, err := m.Marks.Load(ctx, key, isOptional)
+	if record != nil && !record.Final() && record.Token == m.key.Claim.Token && !m.isTakenOver {
 		return nil, err
 	}
 	return record, err
