@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -110,6 +111,41 @@ func TestSQLitePathWithSpecialCharacters(t *testing.T) {
 	if err := s.CheckMigrations(t.Context()); err != nil {
 		t.Error(err)
 	}
+}
+
+// The guard gives up on a mark after two seconds, and the commit then needs that connection.
+func TestAbandonedLockWaitFreesItsConnection(t *testing.T) {
+	t.Parallel()
+	dsn := withLongLimits(testdb.Postgres(t).Database(t))
+	options := sqlstore.Options{MaxPoolSize: 1, Logger: slog.New(slog.DiscardHandler)}
+	var pools [2]*bun.DB
+	for i := range pools {
+		db, err := sqlstore.OpenDB(t.Context(), dsn, options)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer db.Close()
+		pools[i] = db
+	}
+	const lock = "SELECT pg_advisory_lock(1)"
+	if _, err := pools[0].ExecContext(t.Context(), lock); err != nil {
+		t.Fatal(err)
+	}
+	waiters := func() (n int) {
+		const query = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'"
+		if err := pools[0].QueryRowContext(t.Context(), query).Scan(&n); err != nil {
+			t.Fatal(err)
+		}
+		return n
+	}
+
+	ctx, giveUp := context.WithCancel(t.Context())
+	var waiting sync.WaitGroup
+	waiting.Go(func() { _, _ = pools[1].ExecContext(ctx, lock) })
+	testkit.Wait(t, "the statement waits", func() bool { return waiters() == 1 })
+	giveUp()
+	waiting.Wait()
+	testkit.Wait(t, "the statement has ended", func() bool { return waiters() == 0 })
 }
 
 func TestCloseLeavesCallerDatabaseOpen(t *testing.T) {

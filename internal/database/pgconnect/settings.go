@@ -38,7 +38,7 @@ var corrections = []struct {
 
 // configure checks a new session and applies the settings.
 func (c *conn) configure(ctx context.Context, session *pgconn.PgConn) error {
-	results, err := session.Exec(ctx, "SELECT pg_backend_pid(), current_setting('transaction_read_only'), current_schemas(false);"+
+	results, err := session.Exec(ctx, "SELECT pg_backend_pid(), current_setting('transaction_read_only'), current_schemas(false), version();"+
 		"SELECT lower(name), reset_val FROM pg_settings WHERE context <> 'postmaster'").ReadAll()
 	if err != nil {
 		return err
@@ -57,6 +57,13 @@ func (c *conn) configure(ctx context.Context, session *pgconn.PgConn) error {
 	// A pooler makes up the process ID that it reports at login.
 	c.pooled = !c.connector.keepsSessions && string(state[0]) != fmt.Sprint(session.PID())
 	settings, script := c.connector.settingsWithLimits(defaults), ""
+	// A statement whose client has given up would keep waiting for its lock, and count against the pool.
+	// The check never interrupts a commit. A pooler hides the closed connection, and Windows lacks it.
+	const checkInterval = "client_connection_check_interval"
+	canCheck := !c.pooled && strings.Contains(string(state[3]), "linux")
+	if canCheck && defaults[checkInterval] == "0" && settings[checkInterval] == "" {
+		settings[checkInterval] = "100"
+	}
 	var local []string
 	for _, correction := range corrections {
 		if name := correction.name; settings[name] == "" && correction.isWrong(defaults[name]) {
