@@ -27,7 +27,7 @@ groups:
           or sum by (job) (increase(onceberg_idempotency_events_total{outcome="store_error"}[5m])) > 0
         labels: {severity: critical}
         annotations:
-          summary: Calls of the idempotency store fail. Requests with a key get 503, or run without protection.
+          summary: Calls of the idempotency store fail. Requests with a key get 503 or run without protection, and keyless commits get no mark.
           description: >-
             Follow docs/troubleshooting.md#service-unavailable.
 

@@ -53,7 +53,7 @@ func newServeCommand(build Build, file *configFlag) *cobra.Command {
 			"  result       success, failed, refused (no valid token or missing permission) or unknown (a\n" +
 			"               mutation that got a 5xx or no response, and may have been applied)\n" +
 			"  status       the HTTP status, or 0 if there was no response\n" +
-			"  replayed     true if the request got an earlier attempt's response and changed nothing\n" +
+			"  replayed     true if a keyed retry got an earlier attempt's response and changed nothing\n" +
 			"  options      purge, stage-create or overwrite, if requested\n" +
 			"  credentials  the storage credentials issued (read, write or refused), or token for getToken\n" +
 			"  locations    the directories that those credentials cover\n" +
