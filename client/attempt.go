@@ -226,7 +226,7 @@ func (l *retryLoop) copyRequest(ctx context.Context) (*http.Request, error) {
 	}
 	// From here on the key is kept after a 401, so the server needn't withhold that status.
 	if l.keyed && l.mayHaveApplied && l.options.ResolveCommits && iceberg.EngineOf(request.Header).ReplacesKeyAfterRenewal() {
-		request.Header.Set("User-Agent", request.UserAgent()+" "+iceberg.KeyKeeper)
+		iceberg.MarkKeyKept(request.Header)
 	}
 	return request, nil
 }

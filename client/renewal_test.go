@@ -93,7 +93,6 @@ func TestDropAfterLastResendGetsNewKey(t *testing.T) {
 	}{
 		{"X-Client-Version", "Apache Iceberg 1.9.2", 1},
 		{"X-Client-Version", "Apache Iceberg 1.10.2", 6},
-		{"User-Agent", "duckdb/v2.0.0", 4},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			transport := newTransportWith(t, resolveCommits)
@@ -105,6 +104,31 @@ func TestDropAfterLastResendGetsNewKey(t *testing.T) {
 			last := engine.attempts
 			if slices.Index(keys, keys[last]) != last || keys[last-1] != keys[0] {
 				t.Errorf("%s: got the keys %s, want only the last to be new", engine.value, keys)
+			}
+		})
+	}
+}
+
+func TestDropAfterFinal401GetsNewKey(t *testing.T) {
+	t.Parallel()
+	for engine, tokens := range map[string][]string{
+		"PyIceberg/0.12.0": {"old", "also rejected", "good"},
+		"duckdb/v2.0.0":    {"fixed", "fixed"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			transport := newTransportWith(t, resolveCommits)
+			var keys []string
+			for i, token := range tokens {
+				if i == 0 { // DuckDB's drop follows a load
+					transport.network.replies = []reply{htmlPage(504), htmlPage(504), icebergError(401, "NotAuthorizedException")}
+				} else if i < len(tokens)-1 {
+					transport.network.replies = []reply{icebergError(401, "NotAuthorizedException")}
+				}
+				keys = append(keys, transport.drop(t, "User-Agent", engine, "Authorization", "Bearer "+token))
+			}
+			last := len(keys) - 1
+			if slices.Index(keys, keys[last]) != last || keys[last-1] != keys[0] {
+				t.Errorf("%s: got the keys %s, want only the last to be new", engine, keys)
 			}
 		})
 	}

@@ -24,8 +24,7 @@ type engineRetry struct {
 }
 
 var (
-	duckDBAfterTimeout = engineRetry{window: 2 * time.Second}
-	duckDB2Drop        = engineRetry{window: 2 * time.Second, maxAttempts: 4}
+	promptRetry = engineRetry{window: 2 * time.Second}
 	// Java's longest default pause is 18 seconds.
 	javaDrop = engineRetry{window: 20 * time.Second, maxAttempts: 6}
 	// After a 401, the engine first has to get a new token from its identity provider.
@@ -38,10 +37,10 @@ func (l *retryLoop) expectedRetry(response *http.Response) engineRetry {
 	disconnected := l.request.Context().Err() != nil
 	isUnknown := response == nil && l.mayHaveApplied
 	switch {
-	case disconnected && l.forDuckDB:
-		return duckDBAfterTimeout
+	case disconnected && (l.forDuckDB || isUnknown && l.isJavaDrop()):
+		return promptRetry
 	case isUnknown && l.request.Method == http.MethodDelete && l.isDuckDB2():
-		return duckDB2Drop
+		return promptRetry
 	case isUnknown && l.isJavaDrop():
 		return javaDrop
 	case disconnected, response == nil, !l.mayHaveApplied:
@@ -68,6 +67,8 @@ type keyedCall struct {
 	expires  time.Time
 	ended    context.Context // done once the engine stops waiting for the response
 	attempts int             // by the engine, with its current token
+	// rejectedToken is set after a 401. An engine renews its token once, and gives up after another.
+	rejectedToken *string
 }
 
 // begin registers a keyed request. If it retries an earlier request with the same digest, it takes
@@ -78,8 +79,15 @@ func (k *retryKeys) begin(l *retryLoop, digest string) (end func(engineRetry)) {
 	sameToken := digest + " token " + token
 	sameUser := digest + " user " + subjectOf(token)
 	attempts := 1
-	if earlier := k.findEarlier(l, sameToken, sameUser); earlier != nil {
+	hasRenewed := false
+	earlier := k.findEarlier(l, sameToken, sameUser)
+	// DuckDB doesn't resend a token that it can't renew, so this is the job's next statement.
+	if earlier != nil && l.forDuckDB && token != "" && earlier.rejectedToken != nil && *earlier.rejectedToken == token {
+		earlier = nil
+	}
+	if earlier != nil {
 		attempts += earlier.attempts
+		hasRenewed = earlier.rejectedToken != nil
 		l.key = earlier.key
 		l.expires = earlier.expires
 		l.unprotected = l.keyExpired(l.options.Clock.Now())
@@ -89,7 +97,7 @@ func (k *retryKeys) begin(l *retryLoop, digest string) (end func(engineRetry)) {
 	}
 
 	ended, cancel := context.WithCancel(l.request.Context())
-	call := &keyedCall{l.key, l.expires, ended, attempts}
+	call := &keyedCall{key: l.key, expires: l.expires, ended: ended, attempts: attempts}
 	k.byDigest.Store(sameToken, call)
 	return func(retry engineRetry) {
 		defer cancel()
@@ -97,10 +105,11 @@ func (k *retryKeys) begin(l *retryLoop, digest string) (end func(engineRetry)) {
 		if retry.hasNewToken && k.byDigest.CompareAndDelete(sameToken, call) {
 			slot = sameUser
 			call.attempts = 0
+			call.rejectedToken = &token
 			k.byDigest.Store(slot, call)
 		}
 		forget := func() { k.byDigest.CompareAndDelete(slot, call) }
-		hasGivenUp := retry.maxAttempts > 0 && attempts >= retry.maxAttempts
+		hasGivenUp := retry.maxAttempts > 0 && attempts >= retry.maxAttempts || retry.hasNewToken && hasRenewed
 		if retry.window > 0 && !hasGivenUp {
 			time.AfterFunc(retry.window, forget)
 		} else {

@@ -96,16 +96,23 @@ func detectBypass(w http.ResponseWriter, h Handler) (http.ResponseWriter, Handle
 }
 
 // hidesLifetime reports whether the response to r, a request for the configuration, must not advertise
-// keys. A key makes Java resend a commit, and without an outer layer, authentication could reject that
-// retry unseen, so that Java deletes live files. A server with all hooks calls Refuse itself.
+// keys.
 func (g *Guard) hidesLifetime(r *http.Request) bool {
-	seesRejections := g.hasOuterLayer.Load() || g.hasAllHooks()
-	isUnsafe := g.Lifetime() > 0 && !seesRejections && showsAuthentication(r)
-	if isUnsafe && !g.hasWarned.Swap(true) {
+	return g.missesRejections(r) || g.cfg.HideLifetime
+}
+
+// missesRejections reports whether r or an earlier request has shown that the server has authentication
+// whose rejections the guard can't see. A key makes Java resend a commit, and delete live files if that
+// retry is rejected. A server with all hooks calls Refuse itself.
+func (g *Guard) missesRejections(r *http.Request) bool {
+	if g.Lifetime() == 0 || g.hasOuterLayer.Load() || g.hasAllHooks() {
+		return false
+	}
+	if showsAuthentication(r) && !g.hasAuthentication.Swap(true) {
 		g.cfg.Logger.Error("wrap the server in Protect: until then it doesn't advertise keys, because clients " +
 			"delete live files if your authentication rejects a retried commit (logged once)")
 	}
-	return isUnsafe || g.cfg.HideLifetime
+	return g.hasAuthentication.Load()
 }
 
 // showsAuthentication reports whether the server appears to check r's caller. Authentication may have

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	goruntime "runtime"
 	"time"
 
 	"github.com/onceberg/onceberg/runtime/internal/subrequest"
@@ -40,10 +41,12 @@ func (k *keyedRequest) handlerUnlessAbandoned() Handler {
 // may have moved on, so that a drop would delete a new table of the same name. The outer layer may
 // already hide the disconnect from the request's own context.
 func (k *keyedRequest) checkClientWaits() error {
+	// A node that was stalled may reach this point before net/http's reader has seen the disconnect.
+	goruntime.Gosched()
 	hasLeft := k.r.Context().Err() != nil
 	if k.state.op.isNonIceberg() {
-		// The client may only have half-closed its connection. Behind the outer layer, though, timeout
-		// middleware may already have returned, which would lose the response.
+		// The client may only have half-closed its connection, which the outer layer hides. If the
+		// context has ended even so, timeout middleware may have returned, which would lose the response.
 		hasLeft = hasLeft && k.progress.response != nil
 	} else if k.entryPoint != nil {
 		hasLeft = hasLeft || k.entryPoint.Request.Context().Err() != nil
@@ -66,11 +69,12 @@ func (k *keyedRequest) checkLateCommit() error {
 	// The guard loads a view before it is replaced, which would make every such request late. That
 	// time can be excluded, because a view has no files for the client to delete. Table commits
 	// have no such load.
-	waited := time.Since(arrivedAt)
-	if k.state.position.ReliesOnHooks { // no outer layer saw it enter authentication
-		waited = max(waited, k.keyAge())
-	}
-	if waited-k.preImageTime < lateAfter {
+	isLate := time.Since(arrivedAt)-k.preImageTime >= lateAfter
+	// Without an outer layer, only the key's age shows a wait in authentication. Every retry has an old
+	// key too, so this may decline a commit only once: the check always fails for a single-use token.
+	mayBeLate := k.state.position.ReliesOnHooks && k.keyAge()-k.preImageTime >= lateAfter &&
+		!k.g.callers.WasDeclined(k.key.Claim.Key)
+	if !isLate && !mayBeLate {
 		return nil
 	}
 	// In these cases, authentication runs while the key is reserved.
@@ -78,6 +82,7 @@ func (k *keyedRequest) checkLateCommit() error {
 		return nil
 	}
 	if cause := k.recheckPermission(); cause != nil {
+		k.g.callers.NoteDeclined(k.key.Claim.Key)
 		rejection := waitedTooLongError()
 		rejection.response.Cause = cause
 		return rejection

@@ -84,9 +84,6 @@ func (k *keyedRequest) serveKeyed() error {
 		k.observe(EventInvalidKey)
 		return withReason("invalid-key", err)
 	}
-	// Once the body is read, net/http also reports a client that has only half-closed its connection
-	// as gone. Iceberg's clients don't do that, and their abandoned drops must not run.
-	k.progress.setRunning(state.op.isNonIceberg())
 	if done, err := k.checkLargeRequest(); done {
 		return err
 	}

@@ -303,3 +303,19 @@ func TestStoreWithoutResultIsUnavailable(t *testing.T) {
 		})
 	}
 }
+
+func TestDropGivesUpOnHangingStore(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := &hangingStore{Exclusive: exclusiveStore{newTransactionalStore(t)}, hangs: true}
+		server := newServerWithStore(t, s, func(w http.ResponseWriter, r *http.Request) error {
+			return respondWith(200, `{"metadata-location":"a","metadata":{"table-uuid":"u"}}`)(w, r)
+		}, withMode(runtime.ModeTwoPhase))
+		server.http = runtime.Protect(server.http, server.guard)
+		start := time.Now()
+		got := server.send(request{method: http.MethodDelete, path: tablePath, key: newKey(), user: "ann"})
+		if waited := time.Since(start); got.Code != http.StatusServiceUnavailable || waited > 5*time.Second {
+			t.Errorf("got %d after %s, want 503 within 5s", got.Code, waited)
+		}
+	})
+}

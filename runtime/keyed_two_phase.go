@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/onceberg/onceberg/runtime/internal/reservation"
 	"github.com/onceberg/onceberg/store"
 )
 
@@ -27,10 +28,15 @@ import (
 // tryTwoPhase reserves the key and runs the handler. If the key already has a record, it returns
 // the record instead.
 func (k *keyedRequest) tryTwoPhase() (holder *store.Record, err error) {
-	// A store may ignore NoTakeover, and replace a lost attempt's pre-image. If this read fails,
-	// Reserve reports the outage.
+	// A store may ignore NoTakeover, and replace a lost attempt's pre-image.
 	if k.key.Claim.NoTakeover && k.history.HasPreImage() {
-		if lost, _ := k.g.keys.Load(k.r.Context(), k.key.Claim.Key); lost != nil && lost.LeaseExpired {
+		ctx, cancel := k.detachedContext(reservation.StoreTimeout)
+		lost, err := k.g.keys.Load(ctx, k.key.Claim.Key)
+		cancel()
+		if errors.Is(err, context.DeadlineExceeded) { // Reserve reports any other failure
+			return nil, k.handleStoreError(err)
+		}
+		if lost != nil && lost.LeaseExpired {
 			return lost, nil
 		}
 	}

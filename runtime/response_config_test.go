@@ -36,6 +36,12 @@ func TestAuthenticatedServerAdvertisesKeysOnlyWithOuterLayer(t *testing.T) {
 			if got := advertises(); got != test.hasNoCaller || strings.Contains(server.log.String(), "wrap the server in Protect") == got {
 				t.Errorf("%s: advertises keys: %t, want %t, and otherwise a hint in the log %q", name, got, test.hasNoCaller, server.log)
 			}
+			if test.hasNoCaller { // only the config endpoint is public
+				server.send(request{path: tablePath, header: http.Header{"Authorization": {"Bearer a"}}})
+				if advertises() {
+					t.Errorf("%s: the server advertises keys after a commit with a token", name)
+				}
+			}
 			server.http = runtime.Protect(server.http, server.guard)
 			if !advertises() {
 				t.Errorf("%s: a protected server doesn't advertise keys", name)

@@ -125,8 +125,17 @@ func (e Engine) RepeatsOnlyBrokenPost() bool {
 // like a failure, and never gives a later request the key of an earlier one.
 func (e Engine) RenewsToken() bool { return e.IsDuckDB() || e.IsPyIceberg() }
 
-// KeyKeeper is the product that the proxy adds to the User-Agent of an engine whose key it restores.
-const KeyKeeper = "onceberg-proxy"
+const keyKeeper = "onceberg-proxy"
+
+// MarkKeyKept tells the server that the proxy will restore the key if the engine replaces it. It
+// extends both headers that identify PyIceberg, because a gateway may replace either.
+func MarkKeyKept(h http.Header) {
+	for _, name := range []string{"User-Agent", "X-Client-Version"} {
+		if value := h.Get(name); value != "" {
+			h.Set(name, value+" "+keyKeeper)
+		}
+	}
+}
 
 // ReplacesKeyAfterRenewal reports whether a 401 or 419 makes the engine repeat any request under a new
 // key, so that a drop could run twice. PyIceberg does this, in RestCatalog, unless the proxy restores
@@ -134,7 +143,9 @@ const KeyKeeper = "onceberg-proxy"
 //
 // The default is false, because the spec tells clients to keep their key, and they need the 401 to
 // renew their token.
-func (e Engine) ReplacesKeyAfterRenewal() bool { return e.IsPyIceberg() && !e.hasProduct(KeyKeeper) }
+func (e Engine) ReplacesKeyAfterRenewal() bool {
+	return e.IsPyIceberg() && !e.hasProduct(keyKeeper) && !strings.HasSuffix(e.clientVersion, keyKeeper)
+}
 
 // DeletesAfterExpiredToken reports whether a 401 may make the engine delete a commit's files that
 // it would keep after "state unknown". Java does this, in ErrorHandlers and SnapshotProducer, and

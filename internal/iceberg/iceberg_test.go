@@ -245,6 +245,7 @@ func TestEngineQuirks(t *testing.T) {
 		{"PyIceberg/0.12.0", "PyIceberg 0.12.0", pyIceberg},
 		{"dlt/2 pyiceberg/0.13.0 (cpython 3.14.8)", "", pyIceberg},
 		{"PyIceberg/0.12.0 onceberg-proxy", "PyIceberg 0.12.0", "RenewsToken DecodesSeparator"},
+		{"gateway", "PyIceberg 0.12.0 onceberg-proxy", "RenewsToken DecodesSeparator"},
 		{"gateway/1", "PyIceberg 0.13.0", pyIceberg},
 		{"duckdb-loader/1 iceberg-go/0.8.0 (go 1.27; duckdb/v1.5.5 (x) pyiceberg/0.13)", "0.14.1", unknown},
 		{"Apache-HttpClient/5.3", "", unknown},

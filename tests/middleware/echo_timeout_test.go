@@ -343,6 +343,11 @@ func TestHalfClosedRequestRuns(t *testing.T) {
 			r := httptest.NewRequestWithContext(ctx, op.Method, op.Path, io.MultiReader(strings.NewReader(requestBody), cancelingReader(halfClose)))
 			r.Header = http.Header{"Idempotency-Key": {newKey()}, "Content-Type": {"application/json"}}
 			wantResponse(t, serve(server, r), 200, "{}", false)
+
+			// Without a body, the context ends before authentication does.
+			r = httptest.NewRequestWithContext(ctx, op.Method, op.Path, nil)
+			r.Header.Set("Idempotency-Key", newKey())
+			wantResponse(t, serve(server, r), 200, "{}", false)
 		}
 	})
 }
@@ -355,12 +360,12 @@ func (cancel cancelingReader) Read([]byte) (int, error) {
 	return 0, io.EOF
 }
 
-// Timeout middleware has seen such a disconnect and returned, so the response would be lost.
+// Timeout middleware has seen such a disconnect and returned, so the response would be lost. The operation is
+// an addition to Iceberg's spec, because the outer layer hides a non-Iceberg request's disconnect from the start.
 func TestDisconnectBeforeHandlerLeavesRequestToItsRetry(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		guard, op, runs := guardOn(t, newRecords(t), runtime.Config{}), keyed(http.MethodPost, "/orders", http.StatusOK, nil), 0
-		op.CheckKey = func(string) error { return nil }
 		inner := runtime.Middleware(guard, []*runtime.Operation{op})(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			runs++
 			_, _ = io.WriteString(w, "{}")

@@ -35,6 +35,8 @@ type Callers struct {
 	throttled callerSet
 	// unguarded holds the keyed requests that succeeded without reaching the guard.
 	unguarded callerSet
+	// declined holds the keys of late commits that failed their second check.
+	declined callerSet
 	// lastRejection is when the server last rejected a request that the guard had let through.
 	// lastConsumedToken is when a subrequest last consumed a single-use token.
 	lastRejection, lastConsumedToken atomic.Pointer[time.Time]
@@ -67,6 +69,14 @@ func (c *Callers) NoteUnguarded(request string) {
 // WasUnguarded reports whether NoteUnguarded was recently called for request.
 func (c *Callers) WasUnguarded(request string) bool {
 	return c.unguarded.has(callerID(maphash.String(callerSeed, request)))
+}
+
+// NoteDeclined records that a late commit with key failed its second check.
+func (c *Callers) NoteDeclined(key string) { c.declined.add(callerID(maphash.String(callerSeed, key))) }
+
+// WasDeclined reports whether NoteDeclined was recently called for key.
+func (c *Callers) WasDeclined(key string) bool {
+	return c.declined.has(callerID(maphash.String(callerSeed, key)))
 }
 
 // callerID is a hash of a request's credentials, or zero if it has none.
