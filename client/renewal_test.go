@@ -73,12 +73,12 @@ func TestJavaResendsDropWithFirstKey(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		transport := newTransportWith(t, resolveCommits, htmlPage(504))
-		first := transport.drop(t, "X-Client-Version", "Apache Iceberg 1.10.2")
+		first := sendDrop(t, transport, "X-Client-Version", "Apache Iceberg 1.10.2")
 		<-time.After(17 * time.Second)
-		if key := transport.drop(t, "X-Client-Version", "Apache Iceberg 1.10.2"); key != first {
+		if key := sendDrop(t, transport, "X-Client-Version", "Apache Iceberg 1.10.2"); key != first {
 			t.Errorf("the resend has the key %s, want %s", key, first)
 		}
-		if transport.drop(t, "X-Client-Version", "Apache Iceberg 1.10.2") == first {
+		if sendDrop(t, transport, "X-Client-Version", "Apache Iceberg 1.10.2") == first {
 			t.Error("a drop after a success has the old key")
 		}
 	})
@@ -99,7 +99,7 @@ func TestDropAfterLastResendGetsNewKey(t *testing.T) {
 			var keys []string
 			for range engine.attempts + 1 {
 				transport.network.replies = []reply{htmlPage(504)}
-				keys = append(keys, transport.drop(t, engine.header, engine.value))
+				keys = append(keys, sendDrop(t, transport, engine.header, engine.value))
 			}
 			last := engine.attempts
 			if slices.Index(keys, keys[last]) != last || keys[last-1] != keys[0] {
@@ -124,7 +124,7 @@ func TestDropAfterFinal401GetsNewKey(t *testing.T) {
 				} else if i < len(tokens)-1 {
 					transport.network.replies = []reply{icebergError(401, "NotAuthorizedException")}
 				}
-				keys = append(keys, transport.drop(t, "User-Agent", engine, "Authorization", "Bearer "+token))
+				keys = append(keys, sendDrop(t, transport, "User-Agent", engine, "Authorization", "Bearer "+token))
 			}
 			last := len(keys) - 1
 			if slices.Index(keys, keys[last]) != last || keys[last-1] != keys[0] {
@@ -134,9 +134,9 @@ func TestDropAfterFinal401GetsNewKey(t *testing.T) {
 	}
 }
 
-// drop sends a drop with alternating header names and values, and returns the key that the server
+// sendDrop sends a drop with alternating header names and values, and returns the key that the server
 // got. Any later request succeeds.
-func (transport *testTransport) drop(t *testing.T, header ...string) (key string) {
+func sendDrop(t *testing.T, transport *testTransport, header ...string) (key string) {
 	request := newRequest(t, "DELETE", orders, "")
 	for i := 0; i < len(header); i += 2 {
 		request.Header.Set(header[i], header[i+1])
@@ -177,7 +177,7 @@ func TestOtherUserDoesNotTakeKeptKey(t *testing.T) {
 		transport := newTransportWith(t, resolveCommits, reply{err: io.EOF}, icebergError(401, "NotAuthorizedException"))
 		drop := func(user, signature string) (key string) {
 			claims := base64.RawURLEncoding.EncodeToString([]byte(`{"sub":"` + user + `"}`))
-			return transport.drop(t, "User-Agent", "PyIceberg/0.12.0", "Authorization", "Bearer e30."+claims+"."+signature)
+			return sendDrop(t, transport, "User-Agent", "PyIceberg/0.12.0", "Authorization", "Bearer e30."+claims+"."+signature)
 		}
 		first := drop("ann", "old")
 		if other, retry := drop("bob", "old"), drop("ann", "new"); other == first || retry != first {

@@ -85,13 +85,19 @@ func (t *Transport) sendMutation(r *http.Request, m match) (*http.Response, erro
 	}
 	response, err := send()
 
+	t.rememberKey(l, response, err)
+	return response, err
+}
+
+// rememberKey records whether the request's key may have been applied, for the caller's next request
+// with it.
+func (t *Transport) rememberKey(l *retryLoop, response *http.Response, err error) {
 	lacksOutcome := err != nil || isTemporary(response.StatusCode)
 	if l.mayHaveApplied && lacksOutcome && l.key != "" {
 		t.unknownKeys.add(l.key)
 	} else if err == nil && isSuccess(response.StatusCode) && l.hasCallerKey && t.options.ResolveCommits {
 		t.appliedKeys.add(l.key) // the engine may not get this response
 	}
-	return response, err
 }
 
 // buffer prepares the request to be sent repeatedly, and its responses to be inspected.

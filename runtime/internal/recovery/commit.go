@@ -114,8 +114,7 @@ func (r *Recovery) searchCommit(a Attempt) (verdict.Search, httpmsg.Object) {
 	if state.request == nil {
 		state = r.findCommit(request)
 	}
-	isUndecided := !state.InEffect && !state.Superseded && !state.failsRequirement()
-	others, hasWaited := r.otherAttempts(a, isUndecided && r.engine().AcceptsBareSuccess())
+	others, hasWaited := r.otherAttempts(a, state.isUndecided() && r.engine().AcceptsBareSuccess())
 	if hasWaited {
 		state = r.findCommit(request)
 	}
@@ -263,6 +262,9 @@ func (s commitState) isBehind() bool {
 	isSameTable := s.State == commitcheck.NotApplied || s.KeepFiles
 	return isSameTable && s.last.Result == verdict.ReadFound && !s.ConfirmsRefusal(commitcheck.Attempts{IsConflict: true})
 }
+
+// isUndecided reports whether an attempt that is still running could yet apply the commit.
+func (s commitState) isUndecided() bool { return !s.InEffect && !s.Superseded && !s.failsRequirement() }
 
 // failsRequirement reports whether the tables have moved on without the commit, so that any attempt
 // still running must fail.
