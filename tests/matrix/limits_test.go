@@ -141,10 +141,13 @@ var limits = []*limit{
 		covers:  func(c cell) bool { return c.ours.hasKey && c.op.route.method == "DELETE" && c.hidesHandler() },
 	},
 	{
-		reason:  "without Protect or Register, an authentication before the guard refuses the retry, and no code of ours runs",
-		harm:    filesLost | falseRefusal,
-		witness: "echo4-middleware/defaults/router-stock/append/duckdb/lost-after/right-revoked",
+		reason: "without Protect or Register, an authentication before the guard refuses the retry, and no code of ours runs",
+		harm:   filesLost | falseRefusal | blocked, mayExceedControl: true,
+		witness: "echo4-middleware/hooks/router-stock/append/java1.12/lost-after/token-expires",
 		covers: func(c cell) bool {
+			if c.isWorse() && !c.setup.hasHooks { // only a server that is expected to call Refuse advertises keys
+				return false
+			}
 			return c.entry.isInside && c.backend.auth == onRouter && oneOf(c.event.name, "token-expires right-revoked")
 		},
 	},
@@ -183,12 +186,6 @@ var limits = []*limit{
 		},
 	},
 	{
-		reason: "a store that ignores NoTakeover overwrites the evidence of a lost attempt, so a request that must not run twice does not run again",
-		harm:   blocked, mayExceedControl: true,
-		witness: "echo4-group/smallest-store/group-bare/drop-view/java1.11/crash-before/nothing",
-		covers:  func(c cell) bool { return c.ours.counts[unplannedTakeovers] > 0 },
-	},
-	{
 		reason:  "during a rolling deploy, a node without the guard responds as the control does",
 		harm:    filesLost | appliedTwice | falseRefusal | falseSuccess,
 		witness: "echo5-group/defaults/mixed-retry-bare/append/duckdb/lost-after/nothing",
@@ -199,8 +196,9 @@ var limits = []*limit{
 		harm:   appliedTwice | falseRefusal, mayExceedControl: true,
 		witness: "register/smallest-store/mixed-retry-bare/drop-table/java1.11/deadline-after/rival-commits",
 		covers: func(c cell) bool {
-			isGenerated := oneOf(c.entry.name, "register handler") && c.backend.rollout.oldNodeGets != noRequest
-			return isGenerated && !c.backend.isStock && c.op.route.method == "DELETE" && c.fault.name == "deadline-after"
+			isGenerated := oneOf(c.entry.name, "register handler handler-alone")
+			hidesKeys := c.backend.rollout.hidesLifetime || c.entry.isInside
+			return isGenerated && hidesKeys && !c.backend.isStock && c.op.route.method == "DELETE" && c.fault.name == "deadline-after"
 		},
 	},
 	{
@@ -260,10 +258,13 @@ var limits = []*limit{
 		},
 	},
 	{
-		reason: "old Java resends without a key after snapshots expire; nothing proves the conflict, so it gets an unknown state instead of rebasing",
+		reason: "Java resends without a key after snapshots expire; nothing proves the conflict, so it gets an unknown state instead of rebasing",
 		harm:   blocked, mayExceedControl: true,
 		witness: "register/authorize/pre-stock/append/java1.6.1/gateway-503-retry-before/snapshots-expire",
-		covers:  func(c cell) bool { return c.isOldJava() && !c.ours.hasKey && c.event.name == "snapshots-expire" },
+		covers: func(c cell) bool {
+			isJava := c.isOldJava() || c.entry.isInside && strings.HasPrefix(c.engine.name, "java")
+			return isJava && !c.ours.hasKey && c.event.name == "snapshots-expire"
+		},
 	},
 	{
 		reason: "without keys, the proxy can't safely resend a first append, which old Java would resend after a 502, 503 or 504",

@@ -18,13 +18,13 @@ import (
 // longestPoll is the guard's maximum interval between attempts to reserve a held key.
 const longestPoll = 250 * time.Millisecond
 
-// steadyStore delays Reserve until longestPoll after it last found a key held.
+// steadyStore delays Load and Reserve until longestPoll after Reserve last found a key held.
 type steadyStore struct {
 	store.Store
 	nextPoll atomic.Int64 // in Unix nanoseconds
 }
 
-func (s *steadyStore) Reserve(ctx context.Context, claim store.Claim) (store.Reservation, error) {
+func (s *steadyStore) awaitPoll(ctx context.Context) {
 	pause := time.Until(time.Unix(0, s.nextPoll.Load()))
 	if ctx.Value(http.ServerContextKey) == nil {
 		pause -= time.Microsecond // a background release goes ahead of the polling request
@@ -32,6 +32,15 @@ func (s *steadyStore) Reserve(ctx context.Context, claim store.Claim) (store.Res
 	if pause > 0 {
 		sleep(pause)
 	}
+}
+
+func (s *steadyStore) Load(ctx context.Context, key string) (*store.Record, error) {
+	s.awaitPoll(ctx)
+	return s.Store.Load(ctx, key)
+}
+
+func (s *steadyStore) Reserve(ctx context.Context, claim store.Claim) (store.Reservation, error) {
+	s.awaitPoll(ctx)
 	reservation, err := s.Store.Reserve(ctx, claim)
 	if held := reservation.Existing; held != nil && !held.Final() && !held.LeaseExpired {
 		s.nextPoll.Store(time.Now().Add(longestPoll).UnixNano())
