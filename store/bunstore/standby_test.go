@@ -158,7 +158,7 @@ func waitForBusy(t *testing.T, s *sqlstore.Store, want int) {
 func TestExhaustedPoolRecovers(t *testing.T) {
 	t.Parallel()
 	admin, dsn := databases[0].openMigrated(t)
-	db := openDB(t, withLongLimits(dsn), sqlstore.Options{Pgx: true, MaxPoolSize: 1})
+	db := openDB(t, withoutConnectionCheck(dsn), sqlstore.Options{Pgx: true, MaxPoolSize: 1})
 	resume := databases[0].stall(t, admin, dsn)
 	ctx, cancel := context.WithCancel(t.Context())
 	concurrently(2, func(i int) {
@@ -183,7 +183,7 @@ func TestRecountWithoutProbes(t *testing.T) {
 	admin, dsn := databases[0].openMigrated(t)
 	user := "u" + strings.ToLower(rand.Text())
 	mustExec(t, admin.Base(), "CREATE ROLE "+user+" LOGIN PASSWORD 'p'")
-	db := openDB(t, dsn, sqlstore.Options{User: user, Password: "p"})
+	db := openDB(t, withoutConnectionCheck(dsn), sqlstore.Options{User: user, Password: "p"})
 	pool, _ := sqlpool.Of(db)
 	first, errFirst := db.Conn(t.Context())
 	second, errSecond := db.Conn(t.Context())
@@ -307,4 +307,10 @@ func TestReplaysShareConfirmation(t *testing.T) {
 			t.Errorf("isReplayed(record %d) = %t, want %t", i%3, got, want)
 		}
 	}
+}
+
+// withoutConnectionCheck makes PostgreSQL keep running a statement whose connection has closed, as it
+// does behind a pooler.
+func withoutConnectionCheck(dsn string) string {
+	return strings.Replace(withLongLimits(dsn), "?", "?client_connection_check_interval=0&", 1)
 }
