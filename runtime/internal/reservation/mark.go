@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/internal/wait"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/store"
 )
 
@@ -154,11 +155,12 @@ func (m *Mark) Transact(ctx context.Context, mutation func(context.Context) erro
 	})
 	m.reservations.note(!isInTime())
 
+	if holder != nil {
+		err = store.ErrLeaseLost
+	}
 	switch {
-	case !hasRun:
+	case !hasRun, errors.Is(err, store.ErrLeaseLost) && m.wasOvertaken(ctx):
 		return m.Exclusive.RunInTransaction(ctx, mutation)
-	case holder != nil:
-		return store.ErrLeaseLost
 	case mutationErr == nil && ctx.Err() == nil && mayBeCausedByMark(err):
 		err = m.Exclusive.RunInTransaction(ctx, mutation)
 		m.reservations.note(err == nil) // spares the next commits their second run
@@ -166,6 +168,12 @@ func (m *Mark) Transact(ctx context.Context, mutation func(context.Context) erro
 	}
 	m.isFinal = err == nil
 	return err
+}
+
+// wasOvertaken reports whether this attempt lost its reservation because a resend succeeded first.
+func (m *Mark) wasOvertaken(ctx context.Context) bool {
+	mark, _ := m.Marks.Load(ctx, m.key.Claim.Key, false)
+	return mark != nil && mark.Final() && httpmsg.IsSuccess(mark.Outcome.Status)
 }
 
 // mayBeCausedByMark reports whether a transaction was rolled back, and might commit without its mark.
