@@ -33,7 +33,7 @@ func TestTokenForm(t *testing.T) {
 				send: func(s *server) {
 					r := s.want(test.status, s.do("POST", "/v1/oauth/tokens", form,
 						"Content-Type", "application/x-www-form-urlencoded"))
-					if r.sent {
+					if r.sent > 0 {
 						s.t.Error("the server read the form")
 					}
 				},
@@ -54,10 +54,15 @@ func manyFields(size int) string {
 // TestUnauthorizedBodiesAreNotRead sends large bodies as a principal without permissions.
 func TestUnauthorizedBodiesAreNotRead(t *testing.T) {
 	body := `{"name":"t",` + manyFields(60<<20) + `}`
-	for name, path := range map[string]string{
-		"createTable":       "/v1/namespaces/ns/tables",
-		"updateTable":       "/v1/namespaces/ns/tables/t",
-		"commitTransaction": "/v1/transactions/commit",
+	// The server reads 1 MiB of a commit, to recognize a resend. The rest allows for socket buffers.
+	const startOfCommit = 20 << 20
+	for name, test := range map[string]struct {
+		path    string
+		maxSent int64
+	}{
+		"createTable":       {"/v1/namespaces/ns/tables", 0},
+		"updateTable":       {"/v1/namespaces/ns/tables/t", startOfCommit},
+		"commitTransaction": {"/v1/transactions/commit", startOfCommit},
 	} {
 		t.Run(name, func(t *testing.T) {
 			attack{
@@ -65,8 +70,8 @@ func TestUnauthorizedBodiesAreNotRead(t *testing.T) {
 				memory:        20 << 20,
 				cpu:           2 * time.Second,
 				send: func(s *server) {
-					if r := s.want(403, s.as(stranger).do("POST", path, body)); r.sent {
-						s.t.Error("the server read the body")
+					if r := s.want(403, s.as(stranger).do("POST", test.path, body)); r.sent > test.maxSent {
+						s.t.Errorf("the server accepted %d bytes of the body, want at most %d", r.sent, test.maxSent)
 					}
 				},
 			}.run(t)

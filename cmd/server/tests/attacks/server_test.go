@@ -87,15 +87,15 @@ type response struct {
 	status  int
 	header  http.Header
 	body    string
-	// sent is true if the server read the request's body.
-	sent bool
+	// sent is how many bytes of the request's body the client sent, or 0 if the server didn't read it.
+	sent int64
 }
 
 // do sends a request with a JSON body. headers alternates names and values.
 func (s *server) do(method, path, body string, headers ...string) response {
 	s.t.Helper()
 	r := response{request: method + " " + path}
-	var sent atomic.Bool
+	var sent atomic.Int64
 	request, err := http.NewRequest(method, s.url+path, &watchedReader{strings.NewReader(body), &sent})
 	if err != nil {
 		s.t.Fatal(err)
@@ -122,16 +122,17 @@ func (s *server) do(method, path, body string, headers ...string) response {
 	return r
 }
 
-// watchedReader records whether it was read.
+// watchedReader counts the bytes that are read from it.
 type watchedReader struct {
 	io.Reader
-	read *atomic.Bool
+	count *atomic.Int64
 }
 
 // Read implements io.Reader.
-func (r *watchedReader) Read(p []byte) (int, error) {
-	r.read.Store(true)
-	return r.Reader.Read(p)
+func (w *watchedReader) Read(p []byte) (int, error) {
+	n, err := w.Reader.Read(p)
+	w.count.Add(int64(n))
+	return n, err
 }
 
 // want fails the test unless the response has the status.
