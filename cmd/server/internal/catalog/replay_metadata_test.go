@@ -129,7 +129,9 @@ func TestReplayOfSummaryVersion2(t *testing.T) {
 func checkRecordsLack(t *testing.T, s server, secret string) {
 	t.Helper()
 	var summaries []string
-	if err := s.db.NewRaw("SELECT response_summary FROM iceberg_idempotency_key_meta").Scan(t.Context(), &summaries); len(summaries) == 0 {
+	// A slow request leaves a heartbeat row, which has no summary.
+	const query = "SELECT response_summary FROM iceberg_idempotency_key_meta WHERE length(response_summary) > 0"
+	if err := s.db.NewRaw(query).Scan(t.Context(), &summaries); len(summaries) == 0 {
 		t.Fatalf("found no records: %v", err)
 	}
 	for _, text := range summaries {
