@@ -46,7 +46,9 @@ func newEndpoint(op *Operation) endpoint {
 		standard.Rule = iceberg.Rule{}
 	}
 	policy := policyOf(op)
-	policy.VendsConfig = isAlwaysReadable || standard.ReturnsObject()
+	if standard.ReturnsObject() { // they are no credentials, and outcome.HideSettings encrypts them
+		policy.StoredFields = append(slices.Clip(policy.StoredFields), "labels")
+	}
 	return endpoint{op, &standard, op.routeWithoutNames(), policy, isAlwaysReadable}
 }
 

@@ -8,7 +8,9 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/internal/wire/secretname"
+	"github.com/onceberg/onceberg/runtime/internal/binding"
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/identity"
 	"github.com/onceberg/onceberg/runtime/internal/outcome"
 	"github.com/onceberg/onceberg/runtime/internal/proof"
 	"github.com/onceberg/onceberg/runtime/internal/redact"
@@ -17,7 +19,7 @@ import (
 
 // This file turns a response into the outcome to store, which takes one of two forms:
 //
-//	readableOutcome   without its secrets, which a replay loads from the catalog
+//	readableOutcome   without its secrets, which a replay loads, and with its settings encrypted
 //	sealedOutcome     whole and encrypted
 //
 // The guard knows where Iceberg's operations have secrets, so their outcomes are readable. It can't
@@ -135,12 +137,31 @@ func (k *keyedRequest) readableOutcome(a *attempt, response storedResponse) *sto
 		if len(response.Body) > 0 && len(secrets) > 0 {
 			response.Body, response.hasBody = redact.RemoveSecrets(response.Body, secrets)
 		}
+		if !omit && k.state.standard.ReturnsObject() {
+			response.Body, response.note.Settings = outcome.HideSettings(response.Body, k.settingsKeys())
+		}
 	}
 	if !omit {
 		k.setPayload(o, response)
 	}
 	response.note.AddTo(o)
 	return o
+}
+
+// settingsKeys returns the keys for outcome.HideSettings. They depend on the user or the credentials, so
+// that anyone else gets the settings of their own load. Without loads, only the first caller gets any data.
+func (k *keyedRequest) settingsKeys() outcome.SettingsKeys {
+	credentials := identity.WithoutTrackers(k.caller.Credentials())
+	owner := credentials
+	if !k.state.position.CanSend || k.proofRequest("").IsSignedIn() { // the binding has the principal
+		owner = nil
+	}
+	return outcome.SettingsKeys{
+		Own:        k.secret().Sum("settings", owner...),
+		Spare:      binding.Secret{Key: k.key.Claim.Key}.Sum("settings", credentials...),
+		NeedsSpare: k.g.lacksSealKey,
+		Tokens:     k.caller.Tokens(),
+	}
 }
 
 // sealedOutcome returns the whole response, encrypted together with what a retry must repeat.

@@ -1,6 +1,7 @@
 package runtime_test
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"slices"
@@ -21,15 +22,49 @@ func TestSecretsAreNotStored(t *testing.T) {
 		const body = `{"metadata-location":"s3://w/1","metadata":{"snapshot-id":9007199254740993,"a":"<&>"},` +
 			`"config":{"s3.access-key-id":"hidden","s3.secret-access-key":"hidden","client.region":"eu"},` +
 			`"storage-credentials":[{"prefix":"s3://w","config":{"s3.secret-access-key":"hidden"}}]}`
-		const stored = `{"config":{"client.region":"eu"},"metadata":{"snapshot-id":9007199254740993,"a":"<&>"},"metadata-location":"s3://w/1"}`
+		const table = `"metadata":{"snapshot-id":9007199254740993,"a":"<&>"},"metadata-location":"s3://w/1"}`
+		const stored = `{"config":{},` + table
 		server := newServer(t, respondWith(200, body))
 		r := request{key: newKey()}
 		server.send(r).want(200, body)
 		if got := string(server.record(r.key).Outcome.Payload); got != stored {
 			t.Errorf("stored body = %s, want %s", got, stored)
 		}
-		server.send(r).wantReplay(200, stored)
+		server.send(r).wantReplay(200, `{"config":{"client.region":"eu"},`+table)
 	})
+}
+
+func TestSettingsAreEncryptedForTheirCaller(t *testing.T) {
+	t.Parallel()
+	const (
+		anns   = `"config":{"sk":"ann.s"},"labels":{"object-labels":{"top.secret":"ann.s"}},` + tableFields
+		loaded = `"config":{"sk":"loaded"},` + tableFields
+	)
+	for name, test := range map[string]struct {
+		user          string
+		isOnOtherNode bool
+		want          string
+	}{
+		"the first caller": {user: "ann", want: anns},
+		"another reader":   {user: "bob", want: loaded},
+		"another SealKey":  {user: "ann", isOnOtherNode: true, want: loaded},
+	} {
+		t.Run(name, func(t *testing.T) {
+			server := serveAndLoad(t, anns, loaded, "", func(*runtime.Config) {})
+			r := request{key: newKey(), header: bearer("ann")}
+			server.send(r)
+			if stored := server.record(r.key).Outcome; strings.Contains(fmt.Sprint(stored.Header, string(stored.Payload)), "ann.s") {
+				t.Errorf("the record has %v %s, want no readable setting", stored.Header, stored.Payload)
+			}
+			if test.isOnOtherNode {
+				otherKey := func(cfg *runtime.Config) { cfg.SealKey = make([]byte, 32) }
+				server = newServerWithStore(t, server.store, respondWith(200, "{"+loaded+"}"), otherKey)
+				server.http = runtime.Protect(server.http, server.guard)
+			}
+			r.header = bearer(test.user)
+			server.send(r).wantReplay(200, "{"+test.want+"}")
+		})
+	}
 }
 
 func TestRemoveSecrets(t *testing.T) {
@@ -198,9 +233,9 @@ func TestSecretSettings(t *testing.T) {
 		server := newServer(t, nil)
 		for _, name := range append(secret, public...) {
 			server.setHandler(respondWith(200, `{"config":{"`+name+`":"v"}}`))
-			key := newKey()
-			server.send(request{key: key})
-			stored := strings.Contains(string(server.record(key).Outcome.Payload), name)
+			r := request{key: newKey()}
+			server.send(r)
+			stored := strings.Contains(server.send(r).Body.String(), name)
 			if want := slices.Contains(public, name); stored != want {
 				t.Errorf("%s stored = %t, want %t", name, stored, want)
 			}

@@ -79,32 +79,6 @@ func IsCredentialsField(name string) bool { return strings.HasSuffix(name, "-cre
 // IsConfig reports whether a property of Iceberg's spec holds settings that include credentials.
 func IsConfig(name string) bool { return configName.MatchString(lettersOf(name)) }
 
-var (
-	// tokenText finds the end of a JSON string that is a JWT, or a long word in the letters of base64.
-	tokenText      = regexp.MustCompile(`[" ](eyJ[\w.-]{16,}|[\w+/=-]{16,})"`)
-	hexText        = regexp.MustCompile(`^[[:xdigit:]]{32,}$`)
-	wordText       = regexp.MustCompile(`[A-Z](?:[aeiouy][a-z]{2,}|[a-z][aeiouy][a-z]+)`)
-	identifierName = regexp.MustCompile(`(?i)(endpoint|bucket|path|dir|file|name|ref|hash|etag|version|id|` +
-		`warehouse|location|prefix|region|project|signer|algorithm|type)s?$`)
-)
-
-// MayBeVended reports whether an entry of a catalog's config, whose value is given as JSON, could be a
-// credential. Every file system names its own, so a random value is one unless it identifies something.
-// Length alone is not enough: a false alarm costs a replay the setting, or makes it fail.
-func MayBeVended(name, value []byte) bool {
-	hasToken := slices.ContainsFunc(tokenText.FindAllSubmatch(value, -1), func(match [][]byte) bool { return looksRandom(match[1]) })
-	return hasToken && !identifierName.Match(name)
-}
-
-// looksRandom is false for text that is mostly words, such as DataPlatform2026.
-func looksRandom(text []byte) bool {
-	has := func(class func(rune) bool) bool { return bytes.ContainsFunc(text, class) }
-	if has(unicode.IsUpper) && has(unicode.IsLower) && has(unicode.IsDigit) {
-		return len(wordText.ReplaceAll(text, nil)) > len(text)/2
-	}
-	return hexText.Match(text)
-}
-
 // IsNonIcebergConfig reports whether a field of a non-Iceberg API is likely to hold settings that its
 // spec doesn't list.
 func IsNonIcebergConfig(name []byte) bool {

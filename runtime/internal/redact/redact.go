@@ -26,8 +26,6 @@ type Policy struct {
 	StoredFields []string
 	// UsesIcebergNames is true if fields such as "config" have their Iceberg meaning.
 	UsesIcebergNames bool
-	// VendsConfig is true if that field is a table's or view's, which may hold credentials under any name.
-	VendsConfig bool
 }
 
 // SafeHeader returns a copy of the headers that a replay needs, except those with a signed URL.

@@ -96,28 +96,6 @@ func TestOrdinaryDataIsNotSecret(t *testing.T) {
 	}
 }
 
-func TestUnknownRandomSettingIsNotStored(t *testing.T) {
-	const long = `"fK3v9Qp/2mXw8RtY4+Bc7HsD"`
-	for body, want := range map[string]bool{
-		`{"config":{"fs.obs.sk":` + long + `}}`:                                           true,
-		`{"remote-signing-config":{"headers":{"X-Ticket":[` + long + `]}}}`:               true,
-		`{"config":{"r2.sk":"0123456789abcdef0123456789abcdef"}}`:                         true,
-		`{"config":{"header.X-Pass":"Ticket eyJhbGciOiJub25lIn0.e30.x"}}`:                 true,
-		`{"config":{"header.X-Iceberg-Access-Delegation":"vended-credentials"}}`:          false,
-		`{"config":{"s3.access-points.b":"arn:aws:s3::1:accesspoint/Sales2027Lake"}}`:     false,
-		`{"config":{"io-impl":"org.apache.iceberg.aws.s3.S3FileIO"}}`:                     false,
-		`{"config":{"prefix":"0195f1c2-7a10-7c31-9d7e-5b1f2a3c4d5e"}}`:                    false,
-		`{"config":{"s3.write.tags.team":"Data-Platform-2027"}}`:                          false,
-		`{"config":{"s3.signer":"AWSS3V4SignerType","warehouse":"/Users/ann/lake/2027"}}`: false,
-		`{"config":{"gcs.project-id":` + long + `,"workers":"4"}}`:                        false,
-		`{"metadata":{"properties":{"comment":` + long + `}}}`:                            false,
-	} {
-		if got := (&redact.Policy{UsesIcebergNames: true, VendsConfig: true}).HasSecret([]byte(body)); got != want {
-			t.Errorf("HasSecret(%s) = %t, want %t", body, got, want)
-		}
-	}
-}
-
 func TestSecretsInFieldMatchesWholeBody(t *testing.T) {
 	policy := redact.Policy{UsesIcebergNames: true}
 	for value, want := range map[string][]redact.Secret{

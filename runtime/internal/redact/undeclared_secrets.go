@@ -108,9 +108,6 @@ func (s *secretScan) isSecret(name []byte, isSetting bool) bool {
 		mayBeSecretSetting = secretname.IsSetting(name)
 	}
 	if mayBeSecretSetting {
-		if isSetting && s.mayBeVended(name) {
-			return true
-		}
 		next := s.json // reading from a copy does not advance s.json
 		return secretname.Matches(string(name)) || (isText && secretname.InURL(string(next.Text())))
 	}
@@ -125,12 +122,6 @@ func (s *secretScan) isSecret(name []byte, isSetting bool) bool {
 		return !slices.Contains([]string{"null", "true", "false", "[]", "{}"}, string(next.Value()))
 	}
 	return false
-}
-
-// mayBeVended reports whether the next value, a setting, may be a storage credential.
-func (s *secretScan) mayBeVended(name []byte) bool {
-	next := s.json
-	return s.policy.VendsConfig && bytes.HasSuffix(s.path[0], []byte("config")) && secretname.MayBeVended(name, next.Value())
 }
 
 // minSecretLength is the length below which a value is rarely a secret.
