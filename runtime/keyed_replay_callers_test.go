@@ -25,7 +25,7 @@ var placeOrder = &runtime.Operation{
 }
 
 func orderAs(user string) request {
-	return request{path: placeOrder.Path, key: "order-1", header: http.Header{"Authorization": {"Bearer " + user}}}
+	return request{path: placeOrder.Path, key: "order-0000000001", header: http.Header{"Authorization": {"Bearer " + user}}}
 }
 
 func wantStatuses(t *testing.T, configure func(*runtime.Config), handler http.HandlerFunc, users []string, want ...int) {
@@ -62,9 +62,8 @@ func TestShortKeyAloneIsRefused(t *testing.T) {
 		"quoted key":           {r: request{key: `"01JGZ8V5Q4M7XK2"`}, want: 400},
 		"few characters":       {r: request{key: "注文番号一二三四"}, want: 400},
 		"placeholder":          {r: request{key: "1", ctx: guest, header: bearer("a")}, want: 400},
-		"unrecognized token":   {r: request{key: "1", header: http.Header{"X-Badge": {"a"}}}, want: 400},
+		"unverified token":     {r: request{key: "1", header: bearer("undefined")}, want: 400},
 		"long key":             {r: request{key: "01JGZ8V5Q4M7XK2R"}, want: 200},
-		"token":                {r: request{key: "1", header: bearer("a")}, want: 200},
 		"password":             {r: request{key: "1", body: `{"password":"tea"}`}, want: 200},
 		"principal":            {r: request{key: "1", ctx: runtime.WithPrincipal(context.Background(), "ann")}, want: 200},
 		"server without users": {r: request{key: "1"}, isSingleUser: true, want: 200},
@@ -168,7 +167,7 @@ func TestPlaceholderPrincipalGetsNoReplay(t *testing.T) {
 // Version 2's handler charges the customer, and then calls version 1's in-process.
 func TestCallToAnotherVersionRunsOnce(t *testing.T) {
 	t.Parallel()
-	for innerKey, want := range map[string]int{"": 201, "inner-1": 201, "order-1": 500} {
+	for innerKey, want := range map[string]int{"": 201, "inner-0000000001": 201, "order-0000000001": 500} {
 		synctest.Test(t, func(t *testing.T) {
 			server := newServer(t, nil, func(*runtime.Config) {})
 			older := server.guard.Handler(new(*placeOrder), placeOrder.Path, respondWith(201, "{}"))

@@ -387,14 +387,13 @@ func (k *keyedRequest) checkNewKey() (done bool, err error) {
 }
 
 // isGuessable reports whether a stranger could repeat the request by chance, because only a short key
-// identifies its sender. The guard doesn't compare the tokens of a principal such as "guest".
+// identifies its sender. A token alone doesn't, because guests may all send the same placeholder.
 func (k *keyedRequest) isGuessable() bool {
 	if utf8.RuneCountInString(strings.Trim(k.state.sentKeys[0], `"`)) >= secretname.MinTokenLength || k.g.cfg.SingleUser {
 		return false
 	}
-	request, credentials := k.proofRequest(""), k.proofCredentials()
-	hasComparedToken := request.Principal == "" && credentials.HasAny
-	return !request.IsSignedIn() && !hasComparedToken && !request.HasProof(credentials)
+	request := k.proofRequest("")
+	return !request.IsSignedIn() && !request.HasProof(k.proofCredentials())
 }
 
 // keyAge returns the time since the key was created, or zero if the key has no timestamp.

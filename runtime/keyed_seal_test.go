@@ -283,7 +283,7 @@ func TestWhoGetsSealedResponse(t *testing.T) {
 		{"other principal", "", request{user: "ann"}, request{user: "bob"}, false},
 		{"principal for an anonymous record", "", request{}, request{user: "bob"}, false},
 		{"same token", "", request{header: bearer("a")}, request{header: bearer("a")}, true},
-		{"same token and a guessable key", "1", request{header: bearer("a")}, request{header: bearer("a")}, false},
+		{"same token and a guessable key", counter, request{header: bearer("a")}, request{header: bearer("a")}, false},
 		{"other token", "", request{header: bearer("a")}, request{header: bearer("b")}, false},
 		{"only a tenant", "", request{header: tenant}, request{header: tenant}, false},
 		{"only an undeclared cookie", "", request{header: language}, request{header: language}, false},

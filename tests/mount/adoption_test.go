@@ -599,7 +599,7 @@ func TestAuthenticationBehindGuardIsReported(t *testing.T) {
 			s.own("POST", "/orders/:id/pay", sends(new(201)))
 			s.protect(guard)
 
-			for _, key := range []string{"pay-1", "pay-2"} {
+			for _, key := range []string{"payment-00000001", "payment-00000002"} {
 				for i, token := range []string{"ann", "ann", "bob", "invalid"} {
 					got := v.send(s, "POST /orders/1/pay", "Authorization", token, "Idempotency-Key", key)
 					if isAnns := got.Body.String() == "ann"; isAnns != (i == 0) { // Ann's token may be revoked
