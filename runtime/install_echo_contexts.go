@@ -1,6 +1,7 @@
 package runtime
 
 import (
+	"context"
 	"net/http"
 	"sync"
 	"sync/atomic"
@@ -40,28 +41,46 @@ func (c *echoContexts) protect(server http.Handler) {
 	}
 }
 
+// enterOuterLayer is entry.MarkedContext for the outer layer. A new point notes whether the request comes
+// from timeout middleware in an Echo around that layer.
+func enterOuterLayer(r *http.Request, server http.Handler) context.Context {
+	ctx := entry.MarkedContext(r, routerOf(server, r))
+	if point := entry.Of(ctx); point != entry.Of(r.Context()) {
+		stack, _ := stackUnderTimeout(r)
+		point.HasLeftEcho = stack.StartsInEcho
+	}
+	return ctx
+}
+
 // check refuses a mutation that runs behind timeout middleware in an Echo that reuses its contexts.
-// pooledBy is the Echo whose adapter passed the request to the guard with such a context, or nil.
-func (c *echoContexts) check(r *http.Request, pooledBy http.Handler) error {
+// pooledBy is the Echo whose adapter passed the request to the guard with such a context. It and point
+// may be nil.
+func (c *echoContexts) check(r *http.Request, pooledBy http.Handler, point *entry.Point) error {
 	_, isKnown := c.routers.Load(pooledBy) // then the application's middleware replaced the context
 	isPooled := pooledBy != nil && !isKnown
 	isOutermostSafe := c.isOutermostSafe.Load()
-	if isOutermostSafe && !isPooled {
-		return nil
+	hasLeftEcho := point != nil && point.HasLeftEcho
+	if !hasLeftEcho && (isPooled || !isOutermostSafe) {
+		stack, ok := stackUnderTimeout(r)
+		hasLeftOutermost := stack.StartsInEcho && !isOutermostSafe
+		hasLeftInnermost := ok && isPooled && !stack.ServesEcho
+		hasLeftEcho = hasLeftOutermost || hasLeftInnermost
 	}
-	if _, hasDeadline := r.Context().Deadline(); !hasDeadline || !routers.MayHaveEcho() { // reading the stack is slow
-		return nil
-	}
-
-	stack := routers.ReadStack()
-	if !stack.StartsInTimeoutHandler && entry.HTTPServerOf(r) == nil { // perhaps a test that calls middleware directly
-		return nil
-	}
-	hasLeftOutermost := stack.StartsInEcho && !isOutermostSafe
-	hasLeftInnermost := isPooled && !stack.ServesEcho
-	if !hasLeftOutermost && !hasLeftInnermost {
+	if !hasLeftEcho {
 		return nil
 	}
 	return misconfiguredError("Echo would reuse the context of a handler that outlives its timeout middleware; " +
 		"use middleware.ContextTimeout instead, or import echov4 or echov5 and pass the *echo.Echo itself to runtime.Protect")
+}
+
+// stackUnderTimeout describes the calling goroutine, if timeout middleware in an Echo may have started it.
+func stackUnderTimeout(r *http.Request) (_ routers.Stack, ok bool) {
+	if _, hasDeadline := r.Context().Deadline(); !hasDeadline || !routers.MayHaveEcho() { // reading the stack is slow
+		return routers.Stack{}, false
+	}
+	stack := routers.ReadStack()
+	if !stack.StartsInTimeoutHandler && entry.HTTPServerOf(r) == nil { // perhaps a test that calls middleware directly
+		return routers.Stack{}, false
+	}
+	return stack, true
 }

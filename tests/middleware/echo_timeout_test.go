@@ -246,6 +246,24 @@ func TestTimeoutInUnreachableEcho(t *testing.T) {
 	}
 }
 
+// The inner Echo writes to the outer one's response, which that Echo reuses.
+func TestTimeoutInEchoAroundProtectedOne(t *testing.T) {
+	t.Parallel()
+	guard, op := guardOn(t, newRecords(t), runtime.Config{}), keyed(http.MethodPost, "/v1/namespaces", http.StatusOK, nil)
+	front, inner := echo4.New(), echo4.New()
+	echov4.Protect(inner, guard, op)
+	inner.POST(op.Path, func(c echo4.Context) error { return c.String(200, "{}") })
+	timeout := func(next http.Handler) http.Handler { return http.TimeoutHandler(next, time.Minute, "") }
+	front.Any("/*", echo4.WrapHandler(inner), echo4.WrapMiddleware(timeout))
+
+	if got := send(front, "POST /v1/namespaces", newKey()); got.Code != 500 || !strings.Contains(got.Body.String(), "ContextTimeout") {
+		t.Errorf("got %d %s, want a refusal that names the remedy", got.Code, got.Body)
+	}
+	wantResponse(t, send(timeout(inner), "POST /v1/namespaces", newKey()), 200, "{}", false)
+	wantResponse(t, send(runtime.Protect(front, guard, op), "POST /v1/namespaces", newKey()), 200, "{}", false)
+	wantResponse(t, send(timeout(runtime.Protect(front, guard, op)), "POST /v1/namespaces", newKey()), 200, "{}", false)
+}
+
 func TestSafeEchoTimeoutsAreAccepted(t *testing.T) {
 	t.Parallel()
 	op := keyed(http.MethodPost, "/v1/namespaces", http.StatusOK, nil)

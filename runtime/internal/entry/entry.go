@@ -20,6 +20,8 @@ type Point struct {
 	Request *http.Request
 	// IsProtected is true if the point was created by runtime.Protect, around the whole server.
 	IsProtected bool
+	// HasLeftEcho is true if timeout middleware in an Echo around the point has started its goroutine.
+	HasLeftEcho bool
 	// Inner is the position of the router's layer, if that layer left the request to a later one.
 	Inner atomic.Pointer[Point]
 
