@@ -251,6 +251,16 @@ func guarded(t *testing.T, configure func(*runtime.Config), handler runtime.Hand
 	return server
 }
 
+func TestTrackersNeedNoPrincipal(t *testing.T) {
+	t.Parallel()
+	op := new(*placeOrder)
+	op.RequiresAuth = true
+	server := guarded(t, func(*runtime.Config) {}, respondWith(201, "{}"), op)
+	r := request{path: op.Path, key: newKey(), header: http.Header{"Cookie": {"_ga=1"}}}
+	server.send(r).want(201, "{}")
+	server.send(r).wantReplay(201, "{}")
+}
+
 func TestRequiredCredentialsNeedAPrincipal(t *testing.T) {
 	t.Parallel()
 	op := new(*placeOrder)

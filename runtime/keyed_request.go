@@ -14,6 +14,7 @@ import (
 	"github.com/onceberg/onceberg/internal/wire/keytime"
 	"github.com/onceberg/onceberg/internal/wire/secretname"
 	"github.com/onceberg/onceberg/runtime/internal/binding"
+	"github.com/onceberg/onceberg/runtime/internal/identity"
 	"github.com/onceberg/onceberg/runtime/internal/outcome"
 	"github.com/onceberg/onceberg/runtime/internal/recovery"
 	"github.com/onceberg/onceberg/runtime/internal/reservation"
@@ -127,7 +128,7 @@ func (k *keyedRequest) checkSetup() error {
 		return nil
 	}
 	credentials := k.caller.Credentials() // also caches them for the record, because the handler may remove them
-	if len(credentials) == 0 || !k.state.op.RequiresAuth {
+	if !k.state.op.RequiresAuth || len(identity.WithoutTrackers(credentials)) == 0 {
 		return nil
 	}
 	// Nothing shows that these credentials were verified, and a replay would skip a later check. They
