@@ -8,11 +8,33 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/onceberg/onceberg/internal/wire/secretname"
 	"github.com/onceberg/onceberg/runtime/internal/binding"
 	"github.com/onceberg/onceberg/runtime/internal/identity"
 	"github.com/onceberg/onceberg/runtime/internal/outcome"
 	"github.com/onceberg/onceberg/store"
 )
+
+// sentKeys returns the values of the key header. Where keys are free text, a key that is only
+// repeated counts once: fetch and gateways join repeats with commas, which would make a new key.
+func (op *Operation) sentKeys(header http.Header) []string {
+	values := header.Values(op.KeyHeader)
+	if op.CheckKey == nil || len(values) == 0 {
+		return values
+	}
+	joined := strings.Join(values, ",")
+	first, _, _ := strings.Cut(joined, ",")
+	for key := range strings.SplitSeq(joined, ",") {
+		if strings.TrimSpace(key) != first {
+			return values
+		}
+	}
+	isList := len(values) == 1 && len(first) < secretname.MinTokenLength && !strings.Contains(joined, ", ") // such as 7,7
+	if isList || op.CheckKey(first) != nil {
+		return values
+	}
+	return []string{first}
+}
 
 // recordKey returns the key under which the request's record is stored. Any error is a 400.
 func recordKey(r *http.Request, op *Operation, values []string, anyVersion bool) (string, error) {

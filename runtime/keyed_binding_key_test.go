@@ -88,6 +88,25 @@ func TestKeySchemaMayRequireQuotes(t *testing.T) {
 	}
 }
 
+func TestRepeatedKeyCountsOnce(t *testing.T) {
+	t.Parallel()
+	op := &Operation{KeyHeader: "Idempotency-Key", CheckKey: func(key string) error {
+		if key == "7" {
+			return errors.ErrUnsupported
+		}
+		return nil
+	}}
+	for sent, want := range map[string]string{
+		"a": "a", "a, a": "a", "order-0000000001,order-0000000001": "order-0000000001", "a\na": "a", `"a", "a"`: `"a"`,
+		"a,b": "a,b", "a\nb": "a\nb", `"a,a"`: `"a,a"`, "7, 7": "7, 7", "1,1": "1,1",
+	} {
+		got := op.sentKeys(http.Header{op.KeyHeader: strings.Split(sent, "\n")})
+		if strings.Join(got, "\n") != want {
+			t.Errorf("sentKeys(%q) = %q, want %q", sent, got, want)
+		}
+	}
+}
+
 func FuzzParseKey(f *testing.F) {
 	f.Add(validKey)
 	for _, values := range invalidKeys {
