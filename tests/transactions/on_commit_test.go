@@ -150,6 +150,37 @@ func TestRunInTxDropsOnCommitOfUnseenWrite(t *testing.T) {
 	})
 }
 
+func TestInnerRollbackDropsOnCommitOfUnseenWrite(t *testing.T) {
+	onEachTarget(t, isBunDB, func(t *testing.T, s *server) {
+		if s.pool == ownPgx || s.pool == ownPgdriver || s.pool == ownPq {
+			t.Skip("the driver is the application's")
+		}
+		var got []string
+		status := s.post(t.Context(), "", func(ctx context.Context) error {
+			return s.guarded(ctx).(bunSession).db.RunInTx(ctx, nil, func(ctx context.Context, batch bun.Tx) error {
+				step := func(name string, end func(bun.Tx) error, queries ...string) {
+					tx := must(batch.BeginTx(ctx, nil))
+					bunstore.OnCommit(ctx, func(context.Context) { got = append(got, name) })
+					for _, query := range queries {
+						_, _ = tx.Tx.ExecContext(ctx, query)
+					}
+					_ = end(tx)
+				}
+				insert := func() string { s.lastID++; return insertNote(int(s.lastID)) }
+				step("undone first", bun.Tx.Rollback, insert())
+				step("saved", bun.Tx.Commit, insert())
+				step("undone", bun.Tx.Rollback, insert())
+				step("read", bun.Tx.Rollback, "SELECT 1")
+				step("failed", bun.Tx.Rollback, insert(), "SELECT missing")
+				return nil
+			})
+		})
+		if want := []string{"saved", "read"}; status != http.StatusNoContent || !slices.Equal(got, want) {
+			t.Errorf("got status %d and the callbacks %q, want 204 and %q", status, got, want)
+		}
+	})
+}
+
 func TestReadOnlyRollbackKeepsOnCommitFromOutside(t *testing.T) {
 	onEachTarget(t, isBunDB, func(t *testing.T, s *server) {
 		var got []string

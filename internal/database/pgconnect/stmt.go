@@ -16,7 +16,8 @@ type contextStmt interface {
 // An error in those rows goes to their reader.
 type bufferingStmt struct {
 	contextStmt
-	conn *conn
+	conn  *conn
+	query string
 }
 
 // PrepareContext implements driver.ConnPrepareContext.
@@ -32,17 +33,23 @@ func (c *conn) PrepareContext(ctx context.Context, query string) (driver.Stmt, e
 	if err != nil {
 		return nil, err
 	}
-	return bufferingStmt{stmt.(contextStmt), c}, nil
+	return bufferingStmt{stmt.(contextStmt), c, query}, nil
 }
 
 // ExecContext implements driver.StmtExecContext.
 func (s bufferingStmt) ExecContext(ctx context.Context, args []driver.NamedValue) (driver.Result, error) {
+	if err := s.conn.CheckStatement(s.query); err != nil {
+		return nil, err
+	}
 	_ = s.conn.BufferRows(ctx)
 	return s.contextStmt.ExecContext(ctx, args)
 }
 
 // QueryContext implements driver.StmtQueryContext.
 func (s bufferingStmt) QueryContext(ctx context.Context, args []driver.NamedValue) (driver.Rows, error) {
+	if err := s.conn.CheckStatement(s.query); err != nil {
+		return nil, err
+	}
 	_ = s.conn.BufferRows(ctx)
 	rows, err := s.contextStmt.QueryContext(ctx, args)
 	if err != nil {

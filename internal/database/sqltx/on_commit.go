@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/onceberg/onceberg/internal/database/rollback"
+	"github.com/onceberg/onceberg/internal/database/sqldialect"
 )
 
 // OnCommit calls f once the transaction in ctx has committed or, if ctx has none, once its handler
@@ -63,6 +64,24 @@ func (t *Tx) dropCallbacksSince(mark commitMark, undoesRunInTx bool) {
 		kept := slices.DeleteFunc(t.onCommit[start:], func(c commitCallback) bool { return c.isInRunInTx })
 		t.onCommit = t.onCommit[:start+len(kept)]
 	}
+}
+
+// checkInDriver sees each statement on a checkingConn, including those that bypass bun's hook.
+func (t *Tx) checkInDriver(query string) error {
+	if isWrite(t.pool.Dialect, query) || hasLaterWrite(t.pool.Dialect, query) {
+		t.savepoints.driverWrites.Add(1)
+	}
+	return t.checkSessionLock(query)
+}
+
+// countAllWrites returns a number that also grows with the writes that bun prepares, or that sqlc runs on
+// bun's *sql.Tx. It is constant on an application's own PostgreSQL or MySQL pool.
+func (t *Tx) countAllWrites() (count int64) {
+	if t.pool.Dialect != sqldialect.SQLite {
+		return t.savepoints.driverWrites.Load()
+	}
+	_ = t.tx.Tx.QueryRowContext(t.ctx, "SELECT total_changes()").Scan(&count) // an error fails the commit too
+	return count
 }
 
 // runCommitCallbacks calls the functions from OnCommit if t has committed, and then cancels BEGIN's
