@@ -314,6 +314,7 @@ func TestReplayHookFails(t *testing.T) {
 					r.ctx, disconnect = context.WithCancel(t.Context())
 				}
 				server.send(r).wantError(test.status, test.typ)
+				server.send(request{path: tablePath, key: r.key, header: http.Header{"User-Agent": {"duckdb/v1.5.5"}}}).wantReplay(200, "{}")
 				server.wantRuns(1)
 			})
 		})

@@ -188,6 +188,15 @@ func (r *Recovery) commitSuccess(table httpmsg.Object) *Success {
 	return r.loadedSuccess(table)
 }
 
+// BareSuccess returns the response without a table for a commit that was applied, or nil if the request
+// is no commit or its client needs the table.
+func (r *Recovery) BareSuccess() *Success {
+	if r.Rule == nil || r.Rule.Effect != iceberg.Commit || !r.engine().AcceptsBareSuccess() {
+		return nil
+	}
+	return r.commitSuccess(nil)
+}
+
 // parseCommit returns nil if the request is not a table commit or its body is invalid.
 func (r *Recovery) parseCommit() *commitcheck.Request {
 	if r.Rule.Effect != iceberg.Commit {

@@ -215,6 +215,10 @@ func (f ReplayFacts) replay(reason string) Verdict {
 			Message: "the catalog did not return new credentials for the same object",
 		}
 
+	// After an error, this client would delete the files of a table that may only have been renamed.
+	case f.IsOmitted && f.AcceptsBareSuccess && is2xx(f.Status) && f.Caller == FirstCaller:
+		return Verdict{Action: SucceedWithoutData, Reason: "success-without-read"}
+
 	// The request must not run again, even though its response is lost.
 	case f.IsOmitted:
 		return Verdict{Action: NotReplayable, Reason: "body-not-stored", Message: "the response was too large to store or contained secrets"}
