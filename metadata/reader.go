@@ -109,6 +109,15 @@ func (r *Reader) LoadTableForCommit(ctx context.Context, fileLocation string) (*
 	return file.table, err
 }
 
+// ReadMetadata is the hook for runtime.Config.ReadMetadata.
+func (r *Reader) ReadMetadata(ctx context.Context, fileLocation string) ([]byte, error) {
+	file, err := r.loadCached(ctx, fileSlot{location: fileLocation})
+	if err != nil {
+		return nil, err
+	}
+	return file.table.text, nil
+}
+
 // LoadView returns a stored view.
 func (r *Reader) LoadView(ctx context.Context, fileLocation string) (*View, error) {
 	file, err := r.load(ctx, fileSlot{fileLocation, true}, false)
@@ -137,8 +146,10 @@ func (r *Reader) ParseView(ctx context.Context, fileLocation string) (*View, err
 
 // CacheCommit replaces a cached table with its next version, saving the next request from parsing
 // it. Call it after writing the file for next, with a nil previous for a new table. There is
-// nothing to undo on rollback, because every file has a unique location.
+// nothing to undo on rollback, because every file has a unique location. It also calls
+// [runtime.WroteMetadata].
 func (r *Reader) CacheCommit(ctx context.Context, previous, next *Table) {
+	runtime.WroteMetadata(ctx, next.fileLocation, next.text)
 	if previous != nil {
 		r.cached.Remove(fileSlot{location: previous.fileLocation})
 	}

@@ -65,7 +65,8 @@
 //   - Inspecting the request: [Key], [PathValue], [RawPathValue], [RawBody], [RequestHeader] and,
 //     in tests, [WithRawBody].
 //   - Customizing the response: [SetStatus] and [AddHeader].
-//   - Storing a summary instead of a large response: [Summarize] and [MetadataForSummary].
+//   - Storing a summary instead of a large response: [WroteMetadata], [Summarize] and
+//     [MetadataForSummary].
 //   - Changes outside the guard's database: [ModeTwoPhase], [TakenOver], and [ReconcileResult] in
 //     Config.Reconcile.
 //   - Logs and metrics: [WithLogger], [IsGuardRequest], and [Observer] with [Event] and

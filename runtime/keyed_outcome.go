@@ -131,6 +131,8 @@ func (k *keyedRequest) readableOutcome(a *attempt, response storedResponse) *sto
 	case !response.hasBody:
 	case !response.Succeeded: // an error message may quote a signed URL
 		response.Body = secretname.WithoutSignatures(response.Body)
+	case k.g.cfg.ReadMetadata != nil && k.recovery().ReferToFile(response.Body, a.state.written, &response.note):
+		omit = true
 	case k.state.isAlwaysReadable || k.state.rule() != nil:
 		var secrets []redact.Secret
 		secrets, omit = k.recovery().FindSecrets(response.Body, &response.note)

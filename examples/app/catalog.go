@@ -27,7 +27,7 @@ func mountCatalog(ctx context.Context, e *echo.Echo, group *echo.Group, db *bun.
 	if err != nil {
 		return nil, err
 	}
-	guard, closeGuard, err := bunguard.New(ctx, db, runtime.Config{Mode: runtime.ModeTransactional})
+	guard, closeGuard, err := bunguard.New(ctx, db, runtime.Config{Mode: runtime.ModeTransactional, ReadMetadata: files.ReadMetadata})
 	if err != nil {
 		return nil, err
 	}

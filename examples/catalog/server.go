@@ -34,6 +34,7 @@ func openServer(ctx context.Context, dsn string, folders ...string) (s *server, 
 	// The handlers rely on transactional mode, in which each mutation runs in a transaction that
 	// also stores its response for retries.
 	config := runtime.Config{Mode: runtime.ModeTransactional}
+	config.ReadMetadata = s.files.ReadMetadata // so that a large table's commit stores only its file's location
 	s.pools, s.guard, err = openPools(ctx, file, dsn, config)
 	if err != nil {
 		return nil, err

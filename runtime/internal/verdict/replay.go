@@ -194,6 +194,12 @@ func OnReplay(f ReplayFacts) Verdict {
 	return f.withhold()
 }
 
+// FileUnavailable replaces NotReplayable while the response's metadata file may still exist.
+var FileUnavailable = Verdict{
+	Action: TryLater, Reason: "replay-unchecked",
+	Message: "This request was already executed, but the metadata file needed to replay its response could not be read",
+}
+
 // replay decides what to send to a caller that may see the response; reason says why it may.
 func (f ReplayFacts) replay(reason string) Verdict {
 	switch {

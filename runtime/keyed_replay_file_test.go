@@ -1,0 +1,83 @@
+package runtime_test
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"net/http"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/onceberg/onceberg/runtime"
+)
+
+func TestReplayFromMetadataFile(t *testing.T) {
+	t.Parallel()
+	table := func(property string, size int) string {
+		return `{"table-uuid":"u","properties":{"` + property + `":"` + strings.Repeat("x", size) + `"}}`
+	}
+	respond := func(metadata string) string {
+		return `{"metadata":` + metadata + `,"metadata-location":"s3://w/1"}` + "\n"
+	}
+	small, large, secret := table("a", 30<<10), table("a", 2<<20), table("s3.secret-access-key", 40<<10)
+	medium, other, current := table("a", 40<<10), table("b", 40<<10), "{"+tableFields+"}"
+	errOutage := errors.New("storage is down")
+
+	for name, test := range map[string]struct {
+		written, sent, read string // the metadata; sent and read default to written
+		errRead             error
+		isRenamed           bool
+		user, agent         string
+		status              int
+		want                string // if empty, the first response
+	}{
+		"renamed":                    {written: large, isRenamed: true, status: 200},
+		"a new token":                {written: medium, user: "bob", status: 200},
+		"a new token, renamed":       {written: medium, user: "bob", isRenamed: true, status: 500},
+		"deleted":                    {written: medium, errRead: fs.ErrNotExist, status: 200, want: current},
+		"unreadable":                 {written: medium, errRead: errOutage, status: 200, want: current},
+		"replaced":                   {written: medium, read: other, status: 200, want: current},
+		"deleted and renamed":        {written: medium, errRead: fs.ErrNotExist, isRenamed: true, status: 500},
+		"replaced and renamed":       {written: medium, read: other, isRenamed: true, status: 500},
+		"unreadable and renamed":     {written: medium, errRead: errOutage, isRenamed: true, status: 503},
+		"gone, for DuckDB":           {written: medium, errRead: fs.ErrNotExist, isRenamed: true, agent: "duckdb/v1.5.5", status: 200, want: "{}"},
+		"small":                      {written: small, errRead: fs.ErrNotExist, isRenamed: true, status: 200},
+		"the handler edits it":       {written: medium, sent: other, isRenamed: true, status: 200},
+		"a secret, for a new token":  {written: secret, user: "bob", status: 200, want: current},
+		"a secret, for its own user": {written: secret, isRenamed: true, status: 200},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				first := respond(cmp.Or(test.sent, test.written))
+				server := guarded(t, func(cfg *runtime.Config) {
+					cfg.ReadMetadata = func(context.Context, string) ([]byte, error) {
+						return []byte(cmp.Or(test.read, test.written)), test.errRead
+					}
+				}, func(w http.ResponseWriter, r *http.Request) error {
+					switch {
+					case r.Method == http.MethodPost:
+						runtime.WroteMetadata(r.Context(), "s3://w/1", []byte(test.written))
+						return respondWith(200, first)(w, r)
+					case test.isRenamed && r.URL.Path == tablePath:
+						return respondWith(404, `{"error":{"type":"NoSuchTableException"}}`)(w, r)
+					}
+					return respondWith(200, current)(w, r)
+				}, runtime.IcebergOperations()...)
+				server.http = runtime.Protect(server.http, server.guard)
+
+				key := newKey()
+				sendAs := func(user string) *response {
+					return server.send(request{path: tablePath, key: key, header: http.Header{"Authorization": {"Bearer " + user}, "User-Agent": {test.agent}}})
+				}
+				sendAs("ann")
+				got, want := sendAs(cmp.Or(test.user, "ann")), cmp.Or(test.want, first)
+				if got.Code != test.status || got.Code == 200 && got.Body.String() != want {
+					t.Errorf("the retry got %d %.200s, want %d %.200s", got.Code, got.Body, test.status, want)
+				}
+			})
+		})
+	}
+}
