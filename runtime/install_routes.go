@@ -46,9 +46,7 @@ func newEndpoint(op *Operation) endpoint {
 		standard.Rule = iceberg.Rule{}
 	}
 	policy := policyOf(op)
-	if standard.ReturnsObject() { // they are no credentials, and outcome.HideSettings encrypts them
-		policy.StoredFields = append(slices.Clip(policy.StoredFields), "labels")
-	}
+	policy.HidesSettings = isAlwaysReadable || standard.ReturnsObject()
 	return endpoint{op, &standard, op.routeWithoutNames(), policy, isAlwaysReadable}
 }
 

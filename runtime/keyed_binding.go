@@ -15,25 +15,32 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// sentKeys returns the values of the key header. Where keys are free text, a key that is only
-// repeated counts once: fetch and gateways join repeats with commas, which would make a new key.
+// sentKeys returns the values of the key header. A key that is only repeated counts once. fetch and
+// gateways join repeats with commas, which would make a new key or an invalid one.
 func (op *Operation) sentKeys(header http.Header) []string {
 	values := header.Values(op.KeyHeader)
-	if op.CheckKey == nil || len(values) == 0 {
+	joined := strings.Join(values, ", ")
+	if !strings.Contains(joined, ",") {
 		return values
 	}
-	joined := strings.Join(values, ",")
-	first, _, _ := strings.Cut(joined, ",")
-	for key := range strings.SplitSeq(joined, ",") {
-		if strings.TrimSpace(key) != first {
-			return values
-		}
+	key := withoutRepeats(joined, ", ")
+	// Gateways may omit the space, but so does a short list such as 7,7.
+	compact := strings.ReplaceAll(key, ", ", ",")
+	if first := withoutRepeats(compact, ","); first != compact && len(first) >= secretname.MinTokenLength {
+		key = first
 	}
-	isList := len(values) == 1 && len(first) < secretname.MinTokenLength && !strings.Contains(joined, ", ") // such as 7,7
-	if isList || op.CheckKey(first) != nil {
+	isInvalid := op.CheckKey != nil && op.CheckKey(key) != nil && op.CheckKey(strings.Trim(key, `"`)) != nil
+	if key == joined || isInvalid { // the spec's keys may be lists
 		return values
 	}
-	return []string{first}
+	return []string{key}
+}
+
+// withoutRepeats returns the shortest text that yields list when it is repeated with separator.
+func withoutRepeats(list, separator string) string {
+	list += separator
+	period := strings.Index((list + list)[1:], list) + 1
+	return list[:period-len(separator)]
 }
 
 // recordKey returns the key under which the request's record is stored. Any error is a 400.

@@ -99,6 +99,10 @@ func TestRepeatedKeyCountsOnce(t *testing.T) {
 	for sent, want := range map[string]string{
 		"a": "a", "a, a": "a", "order-0000000001,order-0000000001": "order-0000000001", "a\na": "a", `"a", "a"`: `"a"`,
 		"a,b": "a,b", "a\nb": "a\nb", `"a,a"`: `"a,a"`, "7, 7": "7, 7", "1,1": "1,1",
+		"a, a, a": "a", "a, a\na": "a", "a, a, b": "a, a, b", "a, b": "a, b", "a, aa": "a, aa", ",": ",", "\n": "",
+		"a,b, a,b": "a,b", "1,1, 1,1": "1,1", "a, b, a, b": "a, b", "1,1\n1,1": "1,1",
+		"order-0000000001, order-0000000001,order-0000000001": "order-0000000001",
+		"order-0000000001, order-0000000002":                  "order-0000000001, order-0000000002",
 	} {
 		got := op.sentKeys(http.Header{op.KeyHeader: strings.Split(sent, "\n")})
 		if strings.Join(got, "\n") != want {

@@ -131,23 +131,29 @@ func (k *keyedRequest) readableOutcome(a *attempt, response storedResponse) *sto
 	case !response.hasBody:
 	case !response.Succeeded: // an error message may quote a signed URL
 		response.Body = secretname.WithoutSignatures(response.Body)
-	case k.g.cfg.ReadMetadata != nil && k.recovery().ReferToFile(response.Body, a.state.written, &response.note):
-		omit = true
 	case k.state.isAlwaysReadable || k.state.rule() != nil:
-		var secrets []redact.Secret
-		secrets, omit = k.recovery().FindSecrets(response.Body, &response.note)
-		if len(response.Body) > 0 && len(secrets) > 0 {
-			response.Body, response.hasBody = redact.RemoveSecrets(response.Body, secrets)
-		}
-		if !omit && k.state.standard.ReturnsObject() {
-			response.Body, response.note.Settings = outcome.HideSettings(response.Body, k.settingsKeys())
-		}
+		omit = k.redact(&response)
 	}
 	if !omit {
 		k.setPayload(o, response)
 	}
 	response.note.AddTo(o)
 	return o
+}
+
+// redact reduces a successful response to what may be stored readable. It returns true if the record
+// has no body, so that a replay must read the metadata file or load the table.
+func (k *keyedRequest) redact(response *storedResponse) (omit bool) {
+	r, note := k.recovery(), &response.note
+	body, checksum := response.Body, ""
+	if k.state.written != nil {
+		body, checksum = r.WithoutFile(body, k.state.written.Load())
+	}
+	response.Body, response.hasBody, omit = r.Redact(body, k.settingsKeys, note)
+	if checksum != "" && response.hasBody {
+		note.WithoutFile, note.Checksum = string(response.Body), checksum
+	}
+	return omit || checksum != ""
 }
 
 // settingsKeys returns the keys for outcome.HideSettings. They depend on the user or the credentials, so
@@ -161,7 +167,7 @@ func (k *keyedRequest) settingsKeys() outcome.SettingsKeys {
 	return outcome.SettingsKeys{
 		Own:        k.secret().Sum("settings", owner...),
 		Spare:      binding.Secret{Key: k.key.Claim.Key}.Sum("settings", credentials...),
-		NeedsSpare: k.g.lacksSealKey,
+		NeedsSpare: bytes.Equal(k.g.cfg.SealKey, processSealKey),
 		Tokens:     k.caller.Tokens(),
 	}
 }

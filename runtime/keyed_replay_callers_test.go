@@ -483,3 +483,15 @@ func TestBasePathMustBeAPath(t *testing.T) {
 		}
 	}
 }
+
+func TestRetryThatRepeatsItsKeyIsReplayed(t *testing.T) {
+	t.Parallel()
+	for _, op := range []*runtime.Operation{placeOrder, createTable} {
+		server := guarded(t, func(*runtime.Config) {}, respondWith(200, "{}"), op)
+		key, path := newKey(), strings.NewReplacer("/{prefix}", "", "{namespace}", "n").Replace(op.Path)
+		server.send(request{path: path, key: key}).want(200, "{}")
+		for _, sent := range [][]string{{key, key}, {key + ", " + key}, {key + "," + key}} {
+			server.send(request{path: path, header: http.Header{"Idempotency-Key": sent}}).wantReplay(200, "{}")
+		}
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"net/http"
 	"strings"
@@ -18,15 +19,15 @@ func TestReplayFromMetadataFile(t *testing.T) {
 	table := func(property string, size int) string {
 		return `{"table-uuid":"u","properties":{"` + property + `":"` + strings.Repeat("x", size) + `"}}`
 	}
-	respond := func(metadata string) string {
-		return `{"metadata":` + metadata + `,"metadata-location":"s3://w/1"}` + "\n"
-	}
+	const generated = `{"metadata":METADATA,"metadata-location":"s3://w/1"}` + "\n"
+	const handwritten = `{ "metadata-location": "s3:\/\/w\/1", "config": {"sk": "ann.s"}, "metadata": METADATA, "labels": {"a": 1} }`
 	small, large, secret := table("a", 30<<10), table("a", 2<<20), table("s3.secret-access-key", 40<<10)
 	medium, other, current := table("a", 40<<10), table("b", 40<<10), "{"+tableFields+"}"
 	errOutage := errors.New("storage is down")
 
 	for name, test := range map[string]struct {
 		written, sent, read string // the metadata; sent and read default to written
+		response            string // the default is generated
 		errRead             error
 		isRenamed           bool
 		user, agent         string
@@ -34,6 +35,10 @@ func TestReplayFromMetadataFile(t *testing.T) {
 		want                string // if empty, the first response
 	}{
 		"renamed":                    {written: large, isRenamed: true, status: 200},
+		"other fields and spacing":   {written: large, response: handwritten, isRenamed: true, status: 200},
+		"settings, for a new token":  {written: medium, response: handwritten, user: "bob", status: 200, want: current},
+		"another location":           {written: medium, response: strings.Replace(generated, "w/1", "w/2", 1), errRead: errOutage, isRenamed: true, status: 200},
+		"a field that no load has":   {written: large, response: `{"x":1,` + generated[1:], errRead: errOutage, isRenamed: true, status: 200},
 		"a new token":                {written: medium, user: "bob", status: 200},
 		"a new token, renamed":       {written: medium, user: "bob", isRenamed: true, status: 500},
 		"deleted":                    {written: medium, errRead: fs.ErrNotExist, status: 200, want: current},
@@ -51,7 +56,7 @@ func TestReplayFromMetadataFile(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				first := respond(cmp.Or(test.sent, test.written))
+				first := strings.Replace(cmp.Or(test.response, generated), "METADATA", cmp.Or(test.sent, test.written), 1)
 				server := guarded(t, func(cfg *runtime.Config) {
 					cfg.ReadMetadata = func(context.Context, string) ([]byte, error) {
 						return []byte(cmp.Or(test.read, test.written)), test.errRead
@@ -73,6 +78,9 @@ func TestReplayFromMetadataFile(t *testing.T) {
 					return server.send(request{path: tablePath, key: key, header: http.Header{"Authorization": {"Bearer " + user}, "User-Agent": {test.agent}}})
 				}
 				sendAs("ann")
+				if stored := server.record(key).Outcome; strings.Contains(fmt.Sprint(stored.Header), "ann.s") {
+					t.Errorf("the record has %v, want no readable setting", stored.Header)
+				}
 				got, want := sendAs(cmp.Or(test.user, "ann")), cmp.Or(test.want, first)
 				if got.Code != test.status || got.Code == 200 && got.Body.String() != want {
 					t.Errorf("the retry got %d %.200s, want %d %.200s", got.Code, got.Body, test.status, want)

@@ -1,6 +1,7 @@
 package runtime_test
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"net/http"
@@ -43,14 +44,20 @@ func TestSettingsAreEncryptedForTheirCaller(t *testing.T) {
 	for name, test := range map[string]struct {
 		user          string
 		isOnOtherNode bool
+		hasSealKey    bool
 		want          string
 	}{
 		"the first caller": {user: "ann", want: anns},
 		"another reader":   {user: "bob", want: loaded},
-		"another SealKey":  {user: "ann", isOnOtherNode: true, want: loaded},
+		"another SealKey":  {user: "ann", isOnOtherNode: true, hasSealKey: true, want: loaded},
+		"no SealKey":       {user: "ann", isOnOtherNode: true, want: anns},
 	} {
 		t.Run(name, func(t *testing.T) {
-			server := serveAndLoad(t, anns, loaded, "", func(*runtime.Config) {})
+			server := serveAndLoad(t, anns, loaded, "", func(cfg *runtime.Config) {
+				if test.hasSealKey {
+					cfg.SealKey = bytes.Repeat([]byte("k"), 32)
+				}
+			})
 			r := request{key: newKey(), header: bearer("ann")}
 			server.send(r)
 			if stored := server.record(r.key).Outcome; strings.Contains(fmt.Sprint(stored.Header, string(stored.Payload)), "ann.s") {

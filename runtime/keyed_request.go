@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"time"
 	"unicode/utf8"
 
@@ -98,6 +99,9 @@ func (k *keyedRequest) serveKeyed() error {
 	k.history.Lease = claim.Lease
 	if !state.isAlwaysReadable && len(k.w.Header()) > 0 {
 		k.preset = k.w.Header().Clone()
+	}
+	if g.cfg.ReadMetadata != nil {
+		state.written = new(atomic.Pointer[recovery.MetadataFile])
 	}
 	k.noteCaller()
 

@@ -144,7 +144,7 @@ func (r *Reader) Find(name string) bool {
 		if string(r.Name()) == name {
 			return !r.failed
 		}
-		r.Skip()
+		r.Value()
 	}
 	return false
 }

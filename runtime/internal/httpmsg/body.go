@@ -1,7 +1,9 @@
 package httpmsg
 
 import (
+	"bytes"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/onceberg/onceberg/internal/wire/jsonread"
@@ -28,6 +30,32 @@ func SplitObject(text []byte) Object { return jsonread.SplitObject[[]byte](jsonr
 
 // Text encodes the object as JSON.
 func (o Object) Text() []byte { return jsonread.JoinObject(o) }
+
+// SwapFields returns a JSON object with the given values in place of those that it has, and the old
+// values that differed. It skips null fields and keeps all other bytes, so that a second swap restores
+// text. known may hold one of the object's values, a large object, which then isn't parsed again.
+func SwapFields(text []byte, values Object, known []byte) (result []byte, old Object) {
+	old = Object{}
+	r, copied := jsonread.NewLenient(text), 0
+	for more := r.Peek() == '{' && r.Open('}'); more; more = r.More('}') {
+		name, value := string(r.Name()), known
+		if r.Peek() == '{' && len(known) > 0 && bytes.HasPrefix(r.Rest(), known) {
+			r.Advance(len(known))
+		} else {
+			value = r.Value()
+		}
+		if next, ok := values[name]; ok && !bytes.Equal(value, next) && string(value) != "null" {
+			old[name] = value
+			result = slices.Grow(result, len(next)+len(text)-len(value)-copied)
+			result = append(append(result, text[copied:r.Offset()-len(value)]...), next...)
+			copied = r.Offset()
+		}
+	}
+	if len(old) == 0 {
+		return text, nil
+	}
+	return append(result, text[copied:]...), old
+}
 
 // ErrorType returns the type in an Iceberg error response, or "".
 func ErrorType(header http.Header, body []byte) string {

@@ -77,6 +77,14 @@ func SetBody(o *store.Outcome, body []byte) {
 	}
 }
 
+// WithBody returns a copy of o with an uncompressed body and another note.
+func WithBody(o *store.Outcome, body []byte, note Note) *store.Outcome {
+	whole := &store.Outcome{Status: o.Status, Header: o.Header.Clone(), Kind: store.KindBody, Payload: body}
+	whole.Header.Del(NoteHeader)
+	note.AddTo(whole)
+	return whole
+}
+
 // hasInvalidJSON reports whether an uncompressed body is declared as JSON but isn't valid.
 func hasInvalidJSON(o *store.Outcome) bool {
 	promisesJSON := len(o.Header["Content-Type"]) > 0 && httpmsg.IsJSON(o.Header)

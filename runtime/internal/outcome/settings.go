@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/onceberg/onceberg/internal/wire/jsonread"
+	"github.com/onceberg/onceberg/internal/metadata/compression"
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/store"
 )
@@ -15,44 +15,33 @@ import (
 // system names its own credentials, so no entry of these is stored readable, whatever it looks like.
 var noSettings = httpmsg.Object{"config": []byte("{}"), "remote-signing-config": []byte("{}"), "labels": []byte("{}")}
 
-// SettingsKeys holds the keys of one caller for one record's settings. Either opens them.
+// SettingsKeys holds one caller's keys for one record's settings. Either key decrypts them.
 type SettingsKeys struct {
-	Own   store.Hash // depends on Config.SealKey
-	Spare store.Hash // depends only on the request, so every node has it
-	// NeedsSpare is true if other nodes lack the SealKey.
+	// Own is derived from Config.SealKey.
+	Own store.Hash
+	// Spare is derived only from the request, so every node has it.
+	Spare store.Hash
+	// NeedsSpare is true if the SealKey is the process's default, which other nodes lack.
 	NeedsSpare bool
 	// Tokens are the request's. Unless one is long, a reader of the store can guess Spare.
 	Tokens []string
 }
 
-// HideSettings returns a table or view with those fields empty, and their encrypted values for
-// Note.Settings.
-func HideSettings(body []byte, keys SettingsKeys) (rest []byte, settings string) {
-	rest, hidden := swapFields(body, noSettings)
+// HideSettings returns a table or view with its settings emptied, and their encrypted values for
+// Note.Settings. Stored records depend on that format: the settings as a compressed JSON object under
+// the own key and, optionally, a dot and the own key under the spare one.
+func HideSettings(body []byte, keysOf func() SettingsKeys) (rest []byte, settings string) {
+	rest, hidden := httpmsg.SwapFields(body, noSettings, nil)
 	if len(hidden) == 0 {
 		return body, ""
 	}
-	text := hidden.Text()
-	settings = sealText(keys.Own, text)
+	keys, text := keysOf(), hidden.Text()
+	settings = sealText(keys.Own, compression.Zstd(text))
+	// A guessable key must not protect what may be a storage key. Other nodes load such settings.
 	if keys.NeedsSpare && (slices.ContainsFunc(keys.Tokens, mayHaveToken) || !mayHaveToken(string(text))) {
 		settings += "." + sealText(keys.Spare, keys.Own[:])
 	}
 	return rest, settings
-}
-
-var longWord = regexp.MustCompile(`[\w+/=-]{16,}`)
-
-func mayHaveToken(text string) bool {
-	return slices.ContainsFunc(longWord.FindAllString(text, -1), func(word string) bool { return strings.ContainsAny(word, "0123456789") })
-}
-
-func sealText(key store.Hash, text []byte) string {
-	return base64.RawURLEncoding.EncodeToString(newCipher(key).Seal(nil, nil, text, nil))
-}
-
-func openText(key store.Hash, text string) ([]byte, error) {
-	sealed, _ := base64.RawURLEncoding.DecodeString(text) // opening fails too
-	return newCipher(key).Open(nil, nil, sealed, nil)     //nolint:wrapcheck // never shown
 }
 
 // RevealSettings reverses HideSettings. With other keys it returns o, whose settings a replay must
@@ -60,37 +49,38 @@ func openText(key store.Hash, text string) ([]byte, error) {
 func RevealSettings(o *store.Outcome, keys SettingsKeys) *store.Outcome {
 	note := NoteOf(o)
 	sealed, spare, _ := strings.Cut(note.Settings, ".")
-	if own, err := openText(keys.Spare, spare); err == nil {
-		copy(keys.Own[:], own)
-	}
-	hidden, errOpen := openText(keys.Own, sealed)
-	body, errBody := Body(o)
-	if errOpen != nil || errBody != nil {
+	copy(keys.Own[:], openText(keys.Spare, spare))
+	compressed := openText(keys.Own, sealed)
+	if compressed == nil {
 		return o
 	}
-	whole := &store.Outcome{Status: o.Status, Header: o.Header.Clone(), Kind: store.KindBody}
-	whole.Payload, _ = swapFields(body, httpmsg.SplitObject(hidden))
+	hidden, errHidden := compression.Unzstd(compressed, httpmsg.MaxBody)
+	body, errBody := Body(o)
+	if errHidden != nil || errBody != nil {
+		return o
+	}
+	body, _ = httpmsg.SwapFields(body, httpmsg.SplitObject(hidden), nil)
 	note.Settings = ""
-	note.AddTo(whole)
-	return whole
+	return WithBody(o, body, note)
 }
 
-// swapFields replaces the values of an object's fields, and returns those that changed. It keeps all
-// other bytes, so that a replay can have the same ones. result is nil if nothing changed.
-func swapFields(body []byte, values httpmsg.Object) (result []byte, old httpmsg.Object) {
-	old = httpmsg.Object{}
-	r, copied := jsonread.NewLenient(body), 0
-	for more := r.Peek() == '{' && r.Open('}'); more; more = r.More('}') {
-		name := string(r.Name())
-		value := r.Value()
-		if next, ok := values[name]; ok && string(value) != string(next) && string(value) != "null" {
-			old[name] = value
-			result = append(append(result, body[copied:r.Offset()-len(value)]...), next...)
-			copied = r.Offset()
-		}
-	}
-	if len(old) == 0 {
-		return nil, nil
-	}
-	return append(result, body[copied:]...), old
+var (
+	longWord   = regexp.MustCompile(`[\w+/=-]{16,}`)
+	randomWord = regexp.MustCompile(`\d|[a-z][A-Z].*[a-z][A-Z]`)
+)
+
+// mayHaveToken reports whether text has a long word with a digit or with irregular case.
+func mayHaveToken(text string) bool {
+	return slices.ContainsFunc(longWord.FindAllString(text, -1), randomWord.MatchString)
+}
+
+func sealText(key store.Hash, text []byte) string {
+	return base64.RawURLEncoding.EncodeToString(newCipher(key).Seal(nil, nil, text, nil))
+}
+
+// openText reverses sealText. It returns nil for another key or a damaged text.
+func openText(key store.Hash, text string) []byte {
+	sealed, _ := base64.RawURLEncoding.DecodeString(text) // opening fails too
+	plain, _ := newCipher(key).Open(nil, nil, sealed, nil)
+	return plain
 }

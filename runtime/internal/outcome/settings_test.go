@@ -21,7 +21,7 @@ func TestSpareKeyOpensSettingsUnlessItIsTooWeak(t *testing.T) {
 		"a SealKey that is changed": {body: plain, token: "5f1c09d27be84a36a1f0", hasSealKey: true},
 	} {
 		keys := outcome.SettingsKeys{Own: store.Hash{1}, Spare: store.Hash{2}, NeedsSpare: !test.hasSealKey, Tokens: []string{test.token}}
-		rest, settings := outcome.HideSettings([]byte(test.body), keys)
+		rest, settings := outcome.HideSettings([]byte(test.body), func() outcome.SettingsKeys { return keys })
 		o := outcome.New(http.StatusOK, http.Header{})
 		outcome.SetBody(o, rest)
 		outcome.Note{Settings: settings}.AddTo(o)

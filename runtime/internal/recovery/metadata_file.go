@@ -2,21 +2,23 @@ package recovery
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"hash/crc32"
 	"io/fs"
 	"strconv"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
+	"github.com/onceberg/onceberg/internal/wire/jsonread"
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/internal/outcome"
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 	"github.com/onceberg/onceberg/store"
 )
 
-// A commit's response is the content of a metadata file, so its record needs only that file's
-// location. Such a record counts as omitted: without the file, and on an earlier release, a replay
-// loads the table instead.
+// A commit's response is mostly the content of a metadata file, so its record needs only the rest,
+// which has the file's location. Such a record counts as omitted: without the file, and on an earlier
+// release, a replay loads the table instead.
 
 // maxCopiedFile is the size up to which a copy costs little, and spares a replay the read.
 const maxCopiedFile = 32 << 10
@@ -27,47 +29,52 @@ type MetadataFile struct {
 	Metadata []byte
 }
 
-// ReferToFile reports whether a successful response consists of a large file and its location, and if
-// so records them in note. It parses none of the metadata after the UUID.
-func (r *Recovery) ReferToFile(body []byte, file MetadataFile, note *outcome.Note) bool {
-	if len(file.Metadata) <= maxCopiedFile || r.Rule == nil || r.Rule.Effect != iceberg.Commit {
-		return false
+// WithoutFile returns a commit's response with only the table's UUID as its metadata, and the checksum
+// of what it left out. It returns body and no checksum unless that metadata is file, which may be nil,
+// and is large. It parses none of the metadata after the UUID.
+func (r *Recovery) WithoutFile(body []byte, file *MetadataFile) (rest []byte, checksum string) {
+	if file == nil || len(file.Metadata) <= maxCopiedFile || r.Rule == nil || r.Rule.Effect != iceberg.Commit {
+		return body, ""
 	}
-	before, after, found := bytes.Cut(body, bytes.TrimSpace(file.Metadata))
-	if !found {
-		return false
+	metadata := bytes.TrimSpace(file.Metadata)
+	uuid := r.uuidOf(httpmsg.Object{"metadata": metadata})
+	stub, _ := jsoncodec.Marshal(map[string]string{"table-uuid": uuid}) // strings can't fail
+	rest, sent := httpmsg.SwapFields(body, httpmsg.Object{"metadata": stub}, metadata)
+	if !bytes.Equal(sent["metadata"], metadata) || locationIn(rest) != file.Location || !r.canLoad(httpmsg.SplitObject(rest), uuid) {
+		return body, ""
 	}
-	rest := bytes.Join([][]byte{before, after}, []byte("0"))
-	response, want := httpmsg.SplitObject(rest), file.response()
-	isSame := len(response) == len(want) && string(response["metadata"]) == "0" && bytes.Equal(response["metadata-location"], want["metadata-location"])
-	if !isSame || !r.canLoad(want) || r.Operation.Responses.HasSecret(rest) {
-		return false
-	}
-	note.UUID, note.File, note.Checksum = r.uuidOf(want), file.Location, file.checksum()
-	return true
+	return rest, checksumOf(metadata)
 }
 
-// WithFile returns o with the body that ReferToFile left out. The error is fs.ErrNotExist if the file
-// has been replaced.
-func (r *Recovery) WithFile(o *store.Outcome, metadata []byte) (*store.Outcome, error) {
+// WithFile returns o with the metadata that WithoutFile left out, or o itself with any error. That
+// error matches fs.ErrNotExist if the file has been replaced.
+func (r *Recovery) WithFile(o *store.Outcome, read func(ctx context.Context, location string) ([]byte, error)) (*store.Outcome, error) {
 	note := outcome.NoteOf(o)
-	file := MetadataFile{note.File, metadata}
-	if file.checksum() != note.Checksum {
-		return o, fmt.Errorf("%s has changed, so the original %w", file.Location, fs.ErrNotExist)
+	if note.Checksum == "" || read == nil {
+		return o, nil
 	}
-	body := append(file.response().Text(), '\n') // as generated code encodes it
-	whole := &store.Outcome{Status: o.Status, Header: o.Header.Clone(), Kind: store.KindBody, Payload: body}
+	rest := []byte(note.WithoutFile)
+	location := locationIn(rest)
+	metadata, err := read(r.HTTP.Context(), location)
+	if err != nil {
+		return o, fmt.Errorf("Config.ReadMetadata: %w", err)
+	}
+	if metadata = bytes.TrimSpace(metadata); checksumOf(metadata) != note.Checksum {
+		return o, fmt.Errorf("%s has changed, so the original %w", location, fs.ErrNotExist)
+	}
+	body, _ := httpmsg.SwapFields(rest, httpmsg.Object{"metadata": metadata}, nil)
 	// A caller whose load returns the table may see only the secrets in that load.
 	note.HasReducedMetadata = r.Operation.Responses.HasSecret(body)
-	note.AddTo(whole)
-	return whole, nil
+	return outcome.WithBody(o, body, note), nil
 }
 
-func (f MetadataFile) response() httpmsg.Object {
-	location, _ := jsoncodec.Marshal(f.Location) // a string can't fail
-	return httpmsg.Object{"metadata": bytes.TrimSpace(f.Metadata), "metadata-location": location}
+func locationIn(response []byte) string {
+	if r := jsonread.NewLenient(response); r.Find("metadata-location") && r.Peek() == '"' {
+		return string(r.Text())
+	}
+	return ""
 }
 
-func (f MetadataFile) checksum() string {
-	return strconv.FormatUint(uint64(crc32.ChecksumIEEE(bytes.TrimSpace(f.Metadata))), 36)
+func checksumOf(metadata []byte) string {
+	return strconv.FormatUint(uint64(crc32.ChecksumIEEE(metadata)), 36)
 }

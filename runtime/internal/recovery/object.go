@@ -49,8 +49,10 @@ const restrictionsField = "read-restrictions"
 var (
 	// callerFields are the fields of a load that depend on who is asking.
 	callerFields = []string{restrictionsField, "labels"}
+	// configFields depend on the caller too, and may hold storage credentials under any name.
+	configFields = []string{"config", "remote-signing-config"}
 	// loadedFields are the response fields that loadTable and loadView also return.
-	loadedFields = append([]string{"metadata", "metadata-location", "config", "storage-credentials", "remote-signing-config"}, callerFields...)
+	loadedFields = slices.Concat([]string{"metadata", "metadata-location", "storage-credentials"}, configFields, callerFields)
 )
 
 // returnedCallerFields returns the callerFields that the operation's response may have. Some
@@ -82,7 +84,7 @@ func (r *Recovery) uuidOf(response httpmsg.Object) string {
 		names = []string{r.Rule.UUID}
 	}
 	for _, name := range names {
-		m := jsonread.New(response["metadata"])
+		m := jsonread.NewLenient(response["metadata"])
 		hasField := name != "" && m.Peek() == '{' && m.Find(name)
 		if hasField && m.Peek() == '"' {
 			return strings.ToLower(string(m.Text()))

@@ -92,7 +92,7 @@ func TestPartialRuleReplaysOnlyWhatOtherCallerCanLoad(t *testing.T) {
 			rule := iceberg.Declared{Effect: "unknown", Load: indexTemplate, UUID: test.uuid, Returns: test.returns}
 			r := c.receiveOperation(declare(t, "POST", rule), "")
 			var note outcome.Note
-			r.FindSecrets([]byte(test.body), &note)
+			r.Redact([]byte(test.body), nil, &note)
 			c.tables["/namespaces/n/indexes/t"] = test.body
 			r.HTTP.Header.Set("Authorization", "Bearer bob")
 			equal(t, "action", checkReplay(r, test.body, note).Action, test.want)

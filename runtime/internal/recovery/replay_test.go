@@ -8,7 +8,6 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/binding"
 	"github.com/onceberg/onceberg/runtime/internal/outcome"
 	"github.com/onceberg/onceberg/runtime/internal/recovery"
-	"github.com/onceberg/onceberg/runtime/internal/redact"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
@@ -53,8 +52,7 @@ func TestReplayRenewsCredentialsOnlyForSameTable(t *testing.T) {
 		r := c.receive("createTable", `{"name":"t"}`)
 		var note outcome.Note
 		response := []byte(withSecret("a", "expired"))
-		secrets, _ := r.FindSecrets(response, &note)
-		safe, _ := redact.RemoveSecrets(response, secrets)
+		safe, _, _ := r.Redact(response, nil, &note)
 		equal(t, "note", note, outcome.Note{UUID: "a", HadSecrets: true})
 		equal(t, "the secret is stored", strings.Contains(string(safe), "expired"), false)
 
@@ -71,16 +69,16 @@ func TestLargeMetadataIsOmittedIfReloadable(t *testing.T) {
 		for _, canSend := range []bool{true, false} {
 			r := c.receive("updateTable", commit)
 			r.Position.CanSend = canSend
-			_, omit := r.FindSecrets(large, &outcome.Note{})
+			_, _, omit := r.Redact(large, nil, &outcome.Note{})
 			equal(t, "omit", omit, canSend)
 		}
 
 		r := c.receive("updateTable", commit)
 		r.Settings.MaxStoredMetadata = int64(len(large))
-		_, omit := r.FindSecrets(large, &outcome.Note{})
+		_, _, omit := r.Redact(large, nil, &outcome.Note{})
 		equal(t, "omit under a higher limit", omit, false)
 		r.Settings.MaxStoredBody = int64(len(large)) - 1
-		_, omit = r.FindSecrets(large, &outcome.Note{})
+		_, _, omit = r.Redact(large, nil, &outcome.Note{})
 		equal(t, "omit above MaxStoredBody", omit, true)
 	})
 }

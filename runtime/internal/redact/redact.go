@@ -3,11 +3,13 @@
 package redact
 
 import (
+	"bytes"
 	"net/http"
 	"slices"
 	"strings"
 
 	"github.com/onceberg/onceberg/internal/wire/secretname"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/internal/outcome"
 )
 
@@ -26,6 +28,9 @@ type Policy struct {
 	StoredFields []string
 	// UsesIcebergNames is true if fields such as "config" have their Iceberg meaning.
 	UsesIcebergNames bool
+	// HidesSettings is true if a body's config and labels are stored only encrypted. Labels hold no
+	// credentials, so they aren't searched for secrets.
+	HidesSettings bool
 }
 
 // SafeHeader returns a copy of the headers that a replay needs, except those with a signed URL.
@@ -58,11 +63,19 @@ func (p *Policy) HasTokenInURL(header http.Header) bool {
 func IsSigned(value string) bool { return secretname.HasSignedURL([]byte(value)) }
 
 // SecretsIn returns the secrets that the spec declares, plus any others found in body.
-func (p *Policy) SecretsIn(body []byte) []Secret { return p.secretsIn("", body, false) }
+func (p *Policy) SecretsIn(body []byte) []Secret { return p.secretsIn(secretScan{}, "", body) }
+
+// Split returns httpmsg.SplitObject(body) and SecretsIn(body) from a single pass.
+func (p *Policy) Split(body []byte) (fields httpmsg.Object, secrets []Secret) {
+	if bytes.HasPrefix(bytes.TrimSpace(body), []byte("{")) {
+		fields = httpmsg.Object{}
+	}
+	return fields, p.secretsIn(secretScan{fields: fields}, "", body)
+}
 
 // SecretsInField is SecretsIn for a body with a single field, and saves copying value into one.
 func (p *Policy) SecretsInField(name string, value []byte) []Secret {
-	return p.secretsIn(name, value, false)
+	return p.secretsIn(secretScan{}, name, value)
 }
 
 // HasSecret reports whether body contains a declared or undeclared secret.
@@ -72,7 +85,7 @@ func (p *Policy) HasSecret(body []byte) bool {
 
 // HasErrorSecret reports whether the body of an error contains a secret field.
 func (p *Policy) HasErrorSecret(header http.Header, body []byte) bool {
-	if secrets := slices.Concat(p.secretsIn("", body, true), p.ErrorSecrets); len(secrets) > 0 {
+	if secrets := slices.Concat(p.secretsIn(secretScan{isError: true}, "", body), p.ErrorSecrets); len(secrets) > 0 {
 		if safe, isJSON := RemoveSecrets(body, secrets); isJSON {
 			return !slices.Equal(safe, body)
 		}
@@ -82,9 +95,9 @@ func (p *Policy) HasErrorSecret(header http.Header, body []byte) bool {
 	return len(p.ErrorSecrets) > 0 && len(body) > 0 && !isText
 }
 
-func (p *Policy) secretsIn(field string, body []byte, isError bool) []Secret {
+func (p *Policy) secretsIn(s secretScan, field string, body []byte) []Secret {
 	isStored := func(s Secret) bool { return slices.ContainsFunc(s.Path(), p.IsStoredField) }
-	return slices.Concat(p.Secrets, slices.DeleteFunc(p.undeclaredSecrets(field, body, isError), isStored))
+	return slices.Concat(p.Secrets, slices.DeleteFunc(p.undeclaredSecrets(s, field, body), isStored))
 }
 
 // IsStoredField reports whether name is one of p.StoredFields, in any case.

@@ -19,9 +19,9 @@ import (
 // undeclaredSecrets returns the signed URLs in a body, and settings with names like
 // s3.secret-access-key. If p.UsesIcebergNames is true, it also returns the secrets in the fields that
 // Iceberg uses for settings and credentials, whose names mean other things in non-Iceberg APIs. If
-// field is not empty, body is the value of that field of a response.
-func (p *Policy) undeclaredSecrets(field string, body []byte, isError bool) []Secret {
-	s := secretScan{policy: p, json: jsonread.NewStandard(body), isError: isError, path: make([][]byte, 0, 8)}
+// field is not empty, body is the value of that field of a response. s has only its options set.
+func (p *Policy) undeclaredSecrets(s secretScan, field string, body []byte) []Secret {
+	s.policy, s.json, s.path = p, jsonread.NewStandard(body), make([][]byte, 0, 8)
 	if field == "" {
 		s.value()
 	} else {
@@ -30,8 +30,10 @@ func (p *Policy) undeclaredSecrets(field string, body []byte, isError bool) []Se
 	if s.json.Done() {
 		return s.found
 	}
+	clear(s.fields)
+	s.fields, s.found = nil, nil
 	if field != "" { // invalid JSON may extend beyond its field
-		return p.undeclaredSecrets("", httpmsg.Object{field: body}.Text(), isError)
+		return p.undeclaredSecrets(s, "", httpmsg.Object{field: body}.Text())
 	}
 
 	// Plain text and XML have no field to remove, so the whole body is secret.
@@ -42,7 +44,6 @@ func (p *Policy) undeclaredSecrets(field string, body []byte, isError bool) []Se
 		return []Secret{{Pointer: ""}}
 	}
 	s.json = jsonread.NewLenient(body)
-	s.found = nil
 	for s.json.Peek() != 0 { // the body may be newline-delimited JSON
 		s.value()
 	}
@@ -54,11 +55,14 @@ var formStart = regexp.MustCompile(`^[\w.%\[\]-]{1,100}=`)
 
 // secretScan collects a body's undeclared secrets in a single pass.
 type secretScan struct {
-	policy  *Policy
-	json    jsonread.Reader
+	// These two are options.
 	isError bool
-	path    [][]byte // the names and indexes that lead to the current value
-	found   []Secret
+	fields  httpmsg.Object // if not nil, it receives the fields of a valid object
+
+	policy *Policy
+	json   jsonread.Reader
+	path   [][]byte // the names and indexes that lead to the current value
+	found  []Secret
 }
 
 // value reads the next value.
@@ -88,11 +92,18 @@ func (s *secretScan) value() {
 // child reads the value of a field or element. isSetting is true within a settings map.
 func (s *secretScan) child(name []byte, isSetting bool) {
 	s.path = append(s.path, name)
-	if s.isSecret(name, isSetting) {
+	start, isTopLevel := s.json.Offset(), len(s.path) == 1
+	switch {
+	case isTopLevel && s.policy.HidesSettings && string(name) == "labels":
+		s.json.Skip()
+	case s.isSecret(name, isSetting):
 		s.add()
 		s.json.Skip()
-	} else {
+	default:
 		s.value()
+	}
+	if isTopLevel && s.fields != nil {
+		s.fields[string(name)] = bytes.TrimSpace(s.json.Since(start))
 	}
 	s.path = s.path[:len(s.path)-1]
 }

@@ -213,6 +213,10 @@ func (f ReplayFacts) replay(reason string) Verdict {
 	case f.IsIncomplete && (f.IsPlan || f.IsStaged):
 		return Verdict{Action: Run, Reason: "harmless-rerun"}
 
+	// After an error, this client would delete the files of a table that may only have been renamed.
+	case f.IsOmitted && f.AcceptsBareSuccess && is2xx(f.Status) && f.Caller == FirstCaller:
+		return Verdict{Action: SucceedWithoutData, Reason: "success-without-read"}
+
 	// The name may now belong to a different table, whose credentials would let the client write to
 	// the wrong place.
 	case f.IsIncomplete && f.HadSecrets:
@@ -220,10 +224,6 @@ func (f ReplayFacts) replay(reason string) Verdict {
 			Action: NotReplayable, Reason: "no-new-credentials",
 			Message: "the catalog did not return new credentials for the same object",
 		}
-
-	// After an error, this client would delete the files of a table that may only have been renamed.
-	case f.IsOmitted && f.AcceptsBareSuccess && is2xx(f.Status) && f.Caller == FirstCaller:
-		return Verdict{Action: SucceedWithoutData, Reason: "success-without-read"}
 
 	// The request must not run again, even though its response is lost.
 	case f.IsOmitted:

@@ -71,6 +71,36 @@ func TestRecordsWithSecrets(t *testing.T) {
 	}
 }
 
+// TestRecordsWithSettings runs a catalog's nodes of both releases on one database, without a SealKey.
+// What the previous release can't decrypt or read from a file, it loads.
+func TestRecordsWithSettings(t *testing.T) {
+	t.Parallel()
+	var nodes []string
+	dir := newModule(t, "testdata/settings", "example.com/settings")
+	for i, r := range []release{previous(t), current} {
+		run(t, dir, "go", "mod", "edit", "-replace", module+"="+r.source)
+		nodes = append(nodes, filepath.Join(dir, r.commit))
+		run(t, dir, "go", "build", "-mod=mod", "-tags", []string{"previous", "current"}[i], "-o", r.commit, ".")
+	}
+	for _, kind := range []string{"sqlite", "postgres"} {
+		dsn := newDatabase(t, kind)
+		for _, step := range []struct{ node, keys, user, want string }{
+			{nodes[0], "1", "ann", "200 written 200 written runs=2"},
+			{nodes[1], "1", "ann", "200 written 200 written runs=0"},
+			{nodes[1], "1", "bob", "200 loaded 200 written runs=0"},
+			{nodes[1], "2", "ann", "200 written 200 written runs=2"},
+			{nodes[1], "2", "ann", "200 written 200 written runs=0"},
+			{nodes[1], "2", "bob", "200 loaded 200 written runs=0"},
+			{nodes[0], "2", "ann", "200 loaded 200 loaded runs=0"},
+			{nodes[0], "2", "bob", "200 loaded 200 loaded runs=0"},
+		} {
+			if got := run(t, dir, step.node, dsn, step.keys, step.user); got != step.want {
+				t.Errorf("%s: %s with the keys %s of %s printed %q, want %q", kind, step.node, step.keys, step.user, got, step.want)
+			}
+		}
+	}
+}
+
 // TestTeamServer tests an application's server on the baseline, and again after it has upgraded
 // the library and regenerated its code.
 func TestTeamServer(t *testing.T) {

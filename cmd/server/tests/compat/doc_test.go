@@ -11,8 +11,7 @@
 // Recording requires the test databases, sqlite3, pg_dump and mariadb-dump. The same run then tests
 // the new fixtures, which include a staged table and unfinished deletions. Never edit a fixture.
 //
-// The catalog server writes nothing that is new in formats 8 and 9. runtime/testdata/records.json has
-// those records.
+// The catalog server writes nothing that is new in formats 8 to 10. runtime/testdata has those records.
 //
 // The tests that also have the tag interop build older releases, to write data of which there is no
 // recording.
