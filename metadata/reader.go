@@ -109,7 +109,8 @@ func (r *Reader) LoadTableForCommit(ctx context.Context, fileLocation string) (*
 	return file.table, err
 }
 
-// ReadMetadata is the hook for runtime.Config.ReadMetadata.
+// ReadMetadata is the hook for [runtime.Config.ReadMetadata], which makes a keyed commit as cheap for a
+// large table as for a small one. The caller must not modify the result.
 func (r *Reader) ReadMetadata(ctx context.Context, fileLocation string) ([]byte, error) {
 	file, err := r.loadCached(ctx, fileSlot{location: fileLocation})
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/onceberg/onceberg/internal/database/rollback"
 	"github.com/onceberg/onceberg/internal/metadata/storage"
+	"github.com/onceberg/onceberg/runtime"
 )
 
 // Warehouse reads and writes a catalog's metadata files in local directories ([OpenWarehouse]) or
@@ -128,6 +129,7 @@ func (w *Warehouse) Write(ctx context.Context, file *File) error {
 	if err != nil {
 		return err
 	}
+	runtime.WroteMetadata(ctx, location, file.text) // it has no effect unless the request succeeds
 	mayDelete, err := area.create(ctx, name, file.Content(), file.beginWrite())
 	if err != nil && mayDelete {
 		rollback.OnRollback(ctx, func() {

@@ -27,7 +27,8 @@ func mountCatalog(ctx context.Context, e *echo.Echo, group *echo.Group, db *bun.
 	if err != nil {
 		return nil, err
 	}
-	guard, closeGuard, err := bunguard.New(ctx, db, runtime.Config{Mode: runtime.ModeTransactional, ReadMetadata: files.ReadMetadata})
+	config := runtime.Config{Mode: runtime.ModeTransactional, ReadMetadata: files.ReadMetadata}
+	guard, closeGuard, err := bunguard.New(ctx, db, config)
 	if err != nil {
 		return nil, err
 	}
