@@ -32,7 +32,10 @@ func (c mysqlConnector) Connect(ctx context.Context) (driver.Conn, error) {
 		conn.Close()
 		return nil, fmt.Errorf("set the session variables: %w", err)
 	}
-	return &mysqlConn{mysqlDriverConn: conn.(mysqlDriverConn)}, nil
+	return struct {
+		*checkedConn
+		driver.NamedValueChecker
+	}{&checkedConn{driverConn: conn.(driverConn)}, conn.(driver.NamedValueChecker)}, nil
 }
 
 func (c mysqlConnector) configureSession(ctx context.Context, conn driver.Conn) error {

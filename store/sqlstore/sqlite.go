@@ -57,7 +57,35 @@ func sqliteConnector(dsn string, readOnly bool) (driver.Connector, error) {
 		return nil, err
 	}
 	connector, err := sqlite.NewConnector(name)
-	return outageConnector{connector}, err
+	return checkedSQLiteConnector{outageConnector{connector}}, err
+}
+
+// sqliteMethods lists the driver's own methods, which applications reach through sql.Conn.Raw.
+type sqliteMethods interface {
+	sqlite.HookRegisterer
+	sqlite.FileControl
+	sqlite.DBStatus
+	sqlite.AuthorizerRegisterer
+	ColumnInfo(query string) ([]sqlite.ColumnInfo, error)
+	IsReadOnly(schema string) (bool, error)
+	Serialize() ([]byte, error)
+	Deserialize([]byte) error
+	NewBackup(uri string) (*sqlite.Backup, error)
+	NewRestore(uri string) (*sqlite.Backup, error)
+}
+
+type checkedSQLiteConnector struct{ driver.Connector }
+
+// Connect implements driver.Connector.
+func (c checkedSQLiteConnector) Connect(ctx context.Context) (driver.Conn, error) {
+	conn, err := c.Connector.Connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return struct {
+		*checkedConn
+		sqliteMethods
+	}{&checkedConn{driverConn: conn.(driverConn)}, conn.(sqliteMethods)}, nil
 }
 
 // probeConnector opens connections for readiness checks. They wait only briefly for the write lock,

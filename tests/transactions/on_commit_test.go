@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net/http"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/uptrace/bun"
@@ -151,10 +152,7 @@ func TestRunInTxDropsOnCommitOfUnseenWrite(t *testing.T) {
 }
 
 func TestInnerRollbackDropsOnCommitOfUnseenWrite(t *testing.T) {
-	onEachTarget(t, isBunDB, func(t *testing.T, s *server) {
-		if s.pool == ownPgx || s.pool == ownPgdriver || s.pool == ownPq {
-			t.Skip("the driver is the application's")
-		}
+	onEachTarget(t, isOnOpenDB, func(t *testing.T, s *server) {
 		var got []string
 		status := s.post(t.Context(), "", func(ctx context.Context) error {
 			return s.guarded(ctx).(bunSession).db.RunInTx(ctx, nil, func(ctx context.Context, batch bun.Tx) error {
@@ -177,6 +175,56 @@ func TestInnerRollbackDropsOnCommitOfUnseenWrite(t *testing.T) {
 		})
 		if want := []string{"saved", "read"}; status != http.StatusNoContent || !slices.Equal(got, want) {
 			t.Errorf("got status %d and the callbacks %q, want 204 and %q", status, got, want)
+		}
+	})
+}
+
+func TestSavepointOnTxDropsOnCommit(t *testing.T) {
+	onEachTarget(t, isOnOpenDB, func(t *testing.T, s *server) {
+		// Each step runs on Tx, or on DB after "db". The steps "kept" and "dropped" register a callback.
+		for _, script := range []string{
+			"SAVEPOINT a|write|kept|RELEASE SAVEPOINT a|SAVEPOINT a|write|dropped|ROLLBACK TO a|write|kept",
+			"write|SAVEPOINT a|SELECT 1|kept|ROLLBACK TO a|write|dropped|ROLLBACK TO a|kept|ROLLBACK TO a",
+			"SAVEPOINT a|prepared|dropped|ROLLBACK TO a|prepared|kept",
+			"db SAVEPOINT a|prepared|dropped|db ROLLBACK TO a",
+			"SAVEPOINT a|db write|dropped|db ROLLBACK TO a",
+			"db SAVEPOINT a|write|kept|SAVEPOINT a|write|dropped|db ROLLBACK TO a",
+			"SAVEPOINT a|SAVEPOINT b|write|dropped|RELEASE SAVEPOINT b|ROLLBACK TO a",
+			"SAVEPOINT a|write|dropped|SAVEPOINT b|SELECT missing|ROLLBACK TO a",
+			"postgres-with-pgx: SAVEPOINT a|write|dropped|SELECT missing|RELEASE a|SAVEPOINT a|ROLLBACK TO a",
+			"postgres: SAVEPOINT a|write|dropped|SAVEPOINT a|db RELEASE a|ROLLBACK TO a",
+			"postgres: PREPARE p AS write|SAVEPOINT a|EXECUTE p|dropped|ROLLBACK TO a",
+			"postgres: write; SAVEPOINT a|kept|SELECT '; DELETE'; ROLLBACK TO a",
+			"sqlite: SAVEPOINT 'a'; write;|dropped|SELECT 1; ROLLBACK TO 'a'; RELEASE a; -- done",
+			"sqlite: SAVEPOINT a|write|kept|SAVEPOINT a; write; SELECT missing|dropped|ROLLBACK TO a",
+		} {
+			if database, rest, isLimited := strings.Cut(script, ": "); isLimited {
+				if script = rest; !strings.HasPrefix(s.pool, database) {
+					continue
+				}
+			}
+			var got []string
+			status := s.post(t.Context(), "", func(ctx context.Context) error {
+				const write = "INSERT INTO audits VALUES (1)"
+				prepared := must(must(bunstore.Tx(ctx)).PrepareContext(ctx, write))
+				defer prepared.Close()
+				for step := range strings.SplitSeq(strings.ReplaceAll(script, "write", write), "|") {
+					switch query, isOnDB := strings.CutPrefix(step, "db "); {
+					case step == "kept", step == "dropped":
+						bunstore.OnCommit(ctx, func(context.Context) { got = append(got, step) })
+					case step == "prepared":
+						must(prepared.ExecContext(ctx))
+					case isOnDB:
+						must(bunstore.DB(ctx, s.db).ExecContext(ctx, query))
+					default:
+						_, _ = must(bunstore.Tx(ctx)).ExecContext(ctx, query) // some are meant to fail
+					}
+				}
+				return nil
+			})
+			if want := slices.Repeat([]string{"kept"}, strings.Count(script, "kept")); status != http.StatusNoContent || !slices.Equal(got, want) {
+				t.Errorf("%s: got status %d and the callbacks %q, want 204 and %q", script, status, got, want)
+			}
 		}
 	})
 }
@@ -210,5 +258,9 @@ func TestReadOnlyRollbackKeepsOnCommitFromOutside(t *testing.T) {
 }
 
 func isBunDB(on target) bool { return on.api == bunDB }
+
+func isOnOpenDB(on target) bool {
+	return isBunDB(on) && slices.Contains([]string{postgres, postgresPgx, sqlite, mysql}, on.pool)
+}
 
 func hasNestedTransactions(on target) bool { return on.supports(transaction) && on.api != sqlTx }

@@ -75,21 +75,15 @@ func (c *conn) Close() error {
 
 // ExecContext implements driver.ExecerContext.
 func (c *conn) ExecContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Result, error) {
-	if err := c.CheckStatement(query); err != nil {
-		return nil, err
-	}
-	return closeOnCancel(ctx, c, func(ctx context.Context) (driver.Result, error) {
-		return c.session.ExecContext(ctx, query, args)
+	return sqlpool.Checked(&c.StatementCheck, query, func() (driver.Result, error) {
+		return closeOnCancel(ctx, c, func(ctx context.Context) (driver.Result, error) { return c.session.ExecContext(ctx, query, args) })
 	})
 }
 
 // QueryContext implements driver.QueryerContext.
 func (c *conn) QueryContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Rows, error) {
-	if err := c.CheckStatement(query); err != nil {
-		return nil, err
-	}
-	rows, err := closeOnCancel(ctx, c, func(ctx context.Context) (driver.Rows, error) {
-		return c.session.QueryContext(ctx, query, args)
+	rows, err := sqlpool.Checked(&c.StatementCheck, query, func() (driver.Rows, error) {
+		return closeOnCancel(ctx, c, func(ctx context.Context) (driver.Rows, error) { return c.session.QueryContext(ctx, query, args) })
 	})
 	if err != nil {
 		return nil, err
@@ -145,7 +139,7 @@ func (c *conn) Ping(ctx context.Context) error {
 // IsValid implements driver.Validator. It is called when the connection returns to the pool.
 func (c *conn) IsValid() bool {
 	c.onRowsError = nil
-	c.CheckStatements(nil)
+	c.CheckStatements(nil, nil)
 	return !c.unusable && c.session.IsValid()
 }
 

@@ -3,6 +3,8 @@ package pgconnect
 import (
 	"context"
 	"database/sql/driver"
+
+	"github.com/onceberg/onceberg/internal/database/sqlpool"
 )
 
 // contextStmt is a driver's prepared statement.
@@ -26,9 +28,6 @@ func (c *conn) PrepareContext(ctx context.Context, query string) (driver.Stmt, e
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	if err := c.CheckStatement(query); err != nil {
-		return nil, err
-	}
 	stmt, err := closeOnCancel(ctx, c, func(context.Context) (driver.Stmt, error) { return c.session.Prepare(query) })
 	if err != nil {
 		return nil, err
@@ -38,20 +37,14 @@ func (c *conn) PrepareContext(ctx context.Context, query string) (driver.Stmt, e
 
 // ExecContext implements driver.StmtExecContext.
 func (s bufferingStmt) ExecContext(ctx context.Context, args []driver.NamedValue) (driver.Result, error) {
-	if err := s.conn.CheckStatement(s.query); err != nil {
-		return nil, err
-	}
 	_ = s.conn.BufferRows(ctx)
-	return s.contextStmt.ExecContext(ctx, args)
+	return sqlpool.Checked(&s.conn.StatementCheck, s.query, func() (driver.Result, error) { return s.contextStmt.ExecContext(ctx, args) })
 }
 
 // QueryContext implements driver.StmtQueryContext.
 func (s bufferingStmt) QueryContext(ctx context.Context, args []driver.NamedValue) (driver.Rows, error) {
-	if err := s.conn.CheckStatement(s.query); err != nil {
-		return nil, err
-	}
 	_ = s.conn.BufferRows(ctx)
-	rows, err := s.contextStmt.QueryContext(ctx, args)
+	rows, err := sqlpool.Checked(&s.conn.StatementCheck, s.query, func() (driver.Rows, error) { return s.contextStmt.QueryContext(ctx, args) })
 	if err != nil {
 		return nil, err
 	}

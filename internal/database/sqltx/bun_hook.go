@@ -127,6 +127,7 @@ func (h *bunHook) AfterQuery(ctx context.Context, event *bun.QueryEvent) {
 	defer h.end(s)
 
 	if !wasRefused {
+		t.noteUnlessChecked(event.Query, event.Err)
 		_ = t.finish(s.ctx, event.Err) // a hook cannot replace the error
 	}
 	if t.pool.Dialect == sqldialect.MySQL && event.Err == nil && startsReadOnly.MatchString(event.Query) {

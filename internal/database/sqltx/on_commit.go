@@ -4,9 +4,10 @@ import (
 	"context"
 	"runtime/debug"
 	"slices"
+	"strings"
+	"sync"
 
 	"github.com/onceberg/onceberg/internal/database/rollback"
-	"github.com/onceberg/onceberg/internal/database/sqldialect"
 )
 
 // OnCommit calls f once the transaction in ctx has committed or, if ctx has none, once its handler
@@ -29,59 +30,102 @@ type commitCallback struct {
 	isInRunInTx bool // registered with the context that RunInTx gives its callback
 }
 
-// addCommitCallback returns false if the transaction has already committed.
-func (t *Tx) addCommitCallback(callback commitCallback) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.gate.isSettled() && t.result == Committed {
-		return false
-	}
-	t.onCommit = append(t.onCommit, callback)
-	return true
+// commitCallbacks holds OnCommit's functions, and follows the database's savepoints so that a
+// rollback drops those of the writes that it undoes.
+type commitCallbacks struct {
+	mu   sync.Mutex // the driver takes it, so no statement may run while it is held
+	list []commitCallback
+	open []commitMark
+	// writes counts the statements under a savepoint that tried to write.
+	writes int
 }
 
 // commitMark counts the callbacks and writes that preceded a savepoint.
-type commitMark struct{ callbacks, writes int }
-
-// newCommitMark returns the mark for a new savepoint. The caller must hold savepoints.mu.
-func (t *Tx) newCommitMark() commitMark {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return commitMark{callbacks: len(t.onCommit), writes: t.savepoints.writes}
+type commitMark struct {
+	savepoint         string
+	callbacks, writes int
 }
 
-// dropCallbacksSince unregisters the callbacks that followed a savepoint that was rolled back. If
-// nothing tried to write since then, as when a deferred Rollback ends a read, they belong to earlier
-// changes and stay. The store doesn't see every write, so those from a RunInTx go in any case if
-// undoesRunInTx is true. The caller must hold savepoints.mu.
-func (t *Tx) dropCallbacksSince(mark commitMark, undoesRunInTx bool) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	start := min(mark.callbacks, len(t.onCommit))
-	if t.savepoints.writes > mark.writes {
-		t.onCommit = t.onCommit[:start]
-	} else if undoesRunInTx {
-		kept := slices.DeleteFunc(t.onCommit[start:], func(c commitCallback) bool { return c.isInRunInTx })
-		t.onCommit = t.onCommit[:start+len(kept)]
+// addCommitCallback returns false if the transaction has already committed.
+func (t *Tx) addCommitCallback(callback commitCallback) bool {
+	t.onCommit.mu.Lock()
+	defer t.onCommit.mu.Unlock()
+	if t.gate.isSettled() && t.result == Committed {
+		return false
+	}
+	t.onCommit.list = append(t.onCommit.list, callback)
+	return true
+}
+
+// noteSent updates the callbacks after query has returned err. A checkingConn calls it for every
+// statement, so other callers must not repeat those; see noteUnlessChecked.
+func (t *Tx) noteSent(query string, err error) {
+	d, c := t.pool.Dialect, &t.onCommit
+	statements := splitStatements(d, query)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for i, statement := range statements {
+		// The error doesn't say which statement failed, but the last one can't have succeeded.
+		if verb, name := parseSavepoint(d, statement); verb != "" && (err == nil || i < len(statements)-1) {
+			c.follow(verb, name)
+		} else if len(c.open) > 0 && (isWrite(d, statement) || firstKeyword(d, statement) == "EXECUTE") {
+			c.writes++
+		}
 	}
 }
 
-// checkInDriver sees each statement on a checkingConn, including those that bypass bun's hook.
-func (t *Tx) checkInDriver(query string) error {
-	if isWrite(t.pool.Dialect, query) || hasLaterWrite(t.pool.Dialect, query) {
-		t.savepoints.driverWrites.Add(1)
+// noteUnlessChecked is noteSent for a statement that went through database/sql.
+func (t *Tx) noteUnlessChecked(query string, err error) {
+	if !t.hasCheckingConn() {
+		t.noteSent(query, err)
 	}
-	return t.checkSessionLock(query)
 }
 
-// countAllWrites returns a number that also grows with the writes that bun prepares, or that sqlc runs on
-// bun's *sql.Tx. It is constant on an application's own PostgreSQL or MySQL pool.
-func (t *Tx) countAllWrites() (count int64) {
-	if t.pool.Dialect != sqldialect.SQLite {
-		return t.savepoints.driverWrites.Load()
+// noteWrite counts a write that noteSent may not see.
+func (c *commitCallbacks) noteWrite() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.writes++
+}
+
+// follow applies a successful savepoint statement. The caller must hold mu.
+func (c *commitCallbacks) follow(verb, name string) {
+	if verb != setSavepoint {
+		i := len(c.open) - 1 // a name refers to its latest savepoint
+		for i >= 0 && !strings.EqualFold(c.open[i].savepoint, name) {
+			i--
+		}
+		if i < 0 {
+			return
+		}
+		mark := c.open[i]
+		c.open = c.open[:i]
+		if verb == releaseSavepoint {
+			return
+		}
+		c.dropSince(mark)
+		if isBunSavepoint(mark) { // the database keeps it, but bun's transaction has ended
+			return
+		}
 	}
-	_ = t.tx.Tx.QueryRowContext(t.ctx, "SELECT total_changes()").Scan(&count) // an error fails the commit too
-	return count
+	c.open = append(c.open, commitMark{savepoint: name, callbacks: len(c.list), writes: c.writes})
+}
+
+// dropSince unregisters the callbacks that followed a savepoint that was rolled back. If nothing
+// tried to write since then, as when a deferred Rollback ends a read, they belong to earlier changes
+// and stay. The store doesn't see every write, so those from a RunInTx go in any case, unless they
+// may belong to an enclosing one that goes on.
+func (c *commitCallbacks) dropSince(mark commitMark) {
+	if c.writes > mark.writes {
+		c.list = c.list[:mark.callbacks]
+	} else if !slices.ContainsFunc(c.open, isBunSavepoint) {
+		kept := slices.DeleteFunc(c.list[mark.callbacks:], func(c commitCallback) bool { return c.isInRunInTx })
+		c.list = c.list[:mark.callbacks+len(kept)]
+	}
+}
+
+func isBunSavepoint(mark commitMark) bool {
+	return bunSavepointStatement.MatchString(setSavepoint + mark.savepoint)
 }
 
 // runCommitCallbacks calls the functions from OnCommit if t has committed, and then cancels BEGIN's
@@ -96,9 +140,9 @@ func (t *Tx) runCommitCallbacks() {
 	if t.result != Committed {
 		return
 	}
-	t.mu.Lock()
-	callbacks := t.onCommit
-	t.mu.Unlock()
+	t.onCommit.mu.Lock()
+	callbacks := t.onCommit.list
+	t.onCommit.mu.Unlock()
 	for _, callback := range callbacks {
 		t.callRecovering(callback.run)
 	}

@@ -32,10 +32,19 @@ var sessionLocks = map[*sqldialect.Dialect]sessionLock{
 
 var preparesText = regexp.MustCompile(`(?i)(^|;)\s*(PREPARE|EXECUTE\s+IMMEDIATE)\b`)
 
-// checkingConn is implemented by the PostgreSQL and MySQL connections of sqlstore.OpenDB. Only they
-// show the statements that a handler runs directly on the *sql.Tx.
+// checkingConn is implemented by the connections of sqlstore.OpenDB. Only they show the statements
+// that a handler runs directly on the *sql.Tx.
 type checkingConn interface {
-	CheckStatements(check func(query string) error)
+	CheckStatements(before func(query string) error, after func(query string, err error))
+}
+
+// hasCheckingConn reports whether the transaction has begun on a checkingConn.
+func (t *Tx) hasCheckingConn() bool {
+	if !t.hasBegun.Load() {
+		return false
+	}
+	_, ok := t.native.(checkingConn)
+	return ok
 }
 
 // checkSessionLock fails the transaction if query takes a session-level lock.

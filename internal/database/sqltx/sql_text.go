@@ -26,6 +26,20 @@ func stripLiteralsAndComments(d *sqldialect.Dialect, query string) string {
 	return code.String()
 }
 
+// splitStatements splits query at the semicolons between its statements. The result is never empty.
+func splitStatements(d *sqldialect.Dialect, query string) (statements []string) {
+	start := 0
+	for i, last := 0, strings.LastIndexByte(query, ';'); i <= last; {
+		n, _ := nextToken(d, query[i:])
+		if query[i] == ';' && firstKeyword(d, query[i:]) != "" {
+			statements = append(statements, query[start:i])
+			start = i + 1
+		}
+		i += n
+	}
+	return append(statements, query[start:])
+}
+
 // stringLiterals returns the content of each string literal in query.
 func stringLiterals(d *sqldialect.Dialect, query string) (texts []string) {
 	for query != "" {

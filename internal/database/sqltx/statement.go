@@ -31,9 +31,13 @@ func (t *Tx) issue(ctx context.Context, owner *Savepoint, query string) statemen
 
 // Statement calls run to send the handler's statement query. owner is the savepoint that the
 // statement belongs to, or nil. Concurrent calls are serialized. Once owner or the transaction has
-// ended, the error matches sql.ErrTxDone.
+// ended, the error matches sql.ErrTxDone. run must use the native connection, not database/sql.
 func (t *Tx) Statement(ctx context.Context, owner *Savepoint, query string, run func(*sql.Tx) error) error {
-	return t.execute(ctx, owner, query, func(tx *sql.Tx) (sql.Result, error) { return nil, run(tx) })
+	return t.execute(ctx, owner, query, func(tx *sql.Tx) (sql.Result, error) {
+		err := run(tx)
+		t.noteSent(query, err)
+		return nil, err
+	})
 }
 
 // execute is like Statement, for callers that may know how many rows the statement affected.
@@ -75,7 +79,9 @@ func (t *Tx) AnnounceStatement() {
 	defer t.savepoints.mu.Unlock()
 	t.savepoints.undoCancelled()
 	t.savepoints.noteStatement(nil)
-	t.savepoints.writes++
+	if !t.hasCheckingConn() {
+		t.onCommit.noteWrite()
+	}
 }
 
 // startsRollback matches the statements that an aborted transaction still accepts, such as ROLLBACK
@@ -97,8 +103,8 @@ func (t *Tx) admit(s *statement) error {
 	// A rejected statement counts too, because its caller may mistake the wrapped error for its own
 	// and ignore it.
 	t.savepoints.noteStatement(s.owner)
-	if isWrite(t.pool.Dialect, s.query) || hasLaterWrite(t.pool.Dialect, s.query) {
-		t.savepoints.writes++
+	if isWrite(t.pool.Dialect, s.query) {
+		t.onCommit.noteWrite()
 	}
 	if t.errors.suspect.Load() != nil && !startsRollback.MatchString(s.query) {
 		if err := t.checkUsable(); err != nil {

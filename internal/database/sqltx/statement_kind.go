@@ -30,11 +30,7 @@ func isWrite(d *sqldialect.Dialect, query string) bool {
 
 // hasLaterWrite reports whether a write follows the first of several statements, as in a pgx batch.
 func hasLaterWrite(d *sqldialect.Dialect, query string) bool {
-	if !strings.Contains(query, ";") {
-		return false
-	}
-	statements := strings.Split(stripLiteralsAndComments(d, query), ";")
-	return slices.ContainsFunc(statements[1:], func(statement string) bool { return isWrite(d, statement) })
+	return slices.ContainsFunc(splitStatements(d, query)[1:], func(statement string) bool { return isWrite(d, statement) })
 }
 
 // changedRows reports whether a successful statement may have changed rows. result may be nil.
