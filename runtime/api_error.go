@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
@@ -157,6 +158,18 @@ func IsFinal(status int) bool {
 		return false
 	}
 	return httpmsg.IsSuccess(status) || httpmsg.IsClientError(status)
+}
+
+// RecordNoRoute tells the guard that the router has no route for r's operation yet, as during a
+// rollout. The guard then doesn't store the 4xx, so a retry can run on a node that has the route. Call
+// it in your router's not-found handler, and never after a change. The defaults of Gin, of Echo
+// behind its adapter, and of a directly wrapped http.ServeMux need no call.
+func RecordNoRoute(r *http.Request) {
+	a, _ := r.Context().Value(attemptKey{}).(*attempt)
+	// A handler's in-process request to another path shares its context.
+	if s := wrappingState(r); a != nil && s != nil && r.Method == s.op.Method && strings.HasSuffix(s.path, escapedPath(r)) {
+		a.hasNoRoute.Store(true)
+	}
 }
 
 // RecordError reports a handler's error to the guard, so that it can retry the transaction after a

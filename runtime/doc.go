@@ -83,7 +83,7 @@
 //
 //   - Describing an operation: [Operation], [Rule], [Secret] and [RequestField].
 //   - Handlers: [Handler], [ReadBody], [ResponseStatus], [WriteResponse] and [DeferBodyParts].
-//   - Errors: [RecordError], [NotImplemented] and [RouteNotFound].
+//   - Errors: [RecordError], [RecordNoRoute], [NotImplemented] and [RouteNotFound].
 //   - Advertising the key lifetime in GET /v1/config: [FormatDuration].
 //   - Detecting stale code: [SupportsGeneratedCodeV3].
 //

@@ -138,7 +138,8 @@ func (k *keyedRequest) sendOwnResponse(ctx context.Context, a *attempt, outcome 
 	}
 	// Inside the transaction, no subrequest could test whether this 404 was a rejection of the
 	// caller.
-	if a.origin == admission.FromAuthentication && a.status == http.StatusNotFound && !k.admission(ctx).IsRefusalOfCaller(a.forAdmission(), false) {
+	isUnchecked404 := a.origin == admission.FromAuthentication && a.status == http.StatusNotFound && !a.hasNoRoute.Load()
+	if isUnchecked404 && !k.admission(ctx).IsRefusalOfCaller(a.forAdmission(), false) {
 		event = EventExecuted
 		a.markForeign(admission.PerhapsFromMiddleware)
 		k.storeRejection(a)

@@ -105,7 +105,7 @@ func (a *attempt) isFinal() bool {
 		return true
 	}
 	// In these cases, a retry may get a different response.
-	if a.timedOut || a.isForeign() || errors.Is(a.state.cause, entry.ErrUnchecked) {
+	if a.timedOut || a.isForeign() || a.hasNoRoute.Load() || errors.Is(a.state.cause, entry.ErrUnchecked) {
 		return false
 	}
 	return IsFinal(a.status)

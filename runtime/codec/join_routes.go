@@ -84,7 +84,8 @@ func (j *joinedRoute) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if guarded, ok := j.routes[0].Handler.(entry.Guarded); ok {
 		r = guarded.WithErrorForm(r)
 	}
-	runtime.WriteError(w, r, j.api.ErrorFor(w.Header(), r, strings.Count(j.routes[0].Path, "/")))
+	runtime.RecordNoRoute(r)
+	runtime.WriteError(w, r, j.api.ErrorFor(w, r, strings.Count(j.routes[0].Path, "/")))
 }
 
 // matchesMixedSegments matches a template's mixed segments against the end of a path. The router

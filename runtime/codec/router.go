@@ -96,11 +96,12 @@ func (r *router) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 		handler.ServeHTTP(w, request)
 		return
 	}
+	runtime.RecordNoRoute(request)
 	if len(allowed) > 0 && !r.api.Allows404(request) {
 		runtime.WriteError(w, request, unrouted.WrongMethod(w.Header(), request, allowed))
 		return
 	}
-	runtime.WriteError(w, request, r.api.ErrorFor(w.Header(), request, strings.Count(path, "/")))
+	runtime.WriteError(w, request, r.api.ErrorFor(w, request, strings.Count(path, "/")))
 }
 
 // find returns the handler for the remaining segments of a path. If the path exists but not the

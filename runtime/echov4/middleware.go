@@ -84,9 +84,13 @@ func (p *middlewareCall) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		defer c.SetResponse(p.response)
 		defer c.SetRequest(p.request) // r's context ends with its transaction
 	}
+	routed := c.Path()
 	p.err = p.next(c)
 	if p.err == nil {
 		return
+	}
+	if c.Path() == routed && hasNoRoute(c, p.err) { // a handler may have routed the request again
+		runtime.RecordNoRoute(r)
 	}
 	needsResponse := runtime.RecordError(r.Context(), p.err)
 	if !needsResponse || entry.PassError(w) { // Echo gets the error

@@ -1,7 +1,9 @@
 package echov4
 
 import (
+	"cmp"
 	"errors"
+	"slices"
 
 	"github.com/labstack/echo/v4"
 
@@ -21,4 +23,19 @@ func init() {
 		}
 		return err
 	}
+}
+
+// hasNoRoute reports whether err came from Echo's router. A handler can return the same errors.
+func hasNoRoute(c echo.Context, err error) bool {
+	if errors.Is(err, echo.ErrMethodNotAllowed) {
+		return c.Get(echo.ContextKeyHeaderAllow) != nil
+	}
+	if !errors.Is(err, echo.ErrNotFound) {
+		return false
+	}
+	routes := cmp.Or(c.Echo().Routers()[c.Request().Host], c.Echo().Router()).Routes()
+	has := func(method string) bool {
+		return slices.ContainsFunc(routes, func(r *echo.Route) bool { return r.Method == method && r.Path == c.Path() })
+	}
+	return c.Path() == "" || has(echo.RouteNotFound) && !has(c.Request().Method) // a group with middleware adds that route
 }

@@ -2,6 +2,7 @@ package echov5
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"net/http"
 
@@ -75,9 +76,13 @@ func (p *middlewareCall) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	c.SetResponse(inner)
 	defer c.SetResponse(p.response)
 	defer c.SetRequest(p.request) // r's context ends with its transaction
+	routed := c.Path()
 	p.err = p.next(c)
 	if p.err == nil {
 		return
+	}
+	if c.Path() == routed && hasNoRoute(c, p.err) { // a handler may have routed the request again
+		runtime.RecordNoRoute(r)
 	}
 	needsResponse := runtime.RecordError(r.Context(), p.err)
 	if !needsResponse || entry.PassError(w) { // Echo gets the error
@@ -96,4 +101,13 @@ func (p *middlewareCall) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	c.Echo().HTTPErrorHandler(c, p.err)
 	HandleError(c, p.err) // in case the error handler wrote nothing
 	p.err = nil
+}
+
+// hasNoRoute reports whether err came from Echo's router. A handler can return the same errors.
+func hasNoRoute(c *echo.Context, err error) bool {
+	route := c.RouteInfo()
+	if errors.Is(err, echo.ErrMethodNotAllowed) {
+		return route.Name == echo.MethodNotAllowedRouteName
+	}
+	return errors.Is(err, echo.ErrNotFound) && (route.Name == echo.NotFoundRouteName || route.Method == echo.RouteNotFound)
 }

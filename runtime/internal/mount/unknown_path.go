@@ -27,7 +27,22 @@ func (a *API[C]) UnknownPath(c C, notFound error) error {
 // noRoute returns the error for a request that matches no operation. Echo itself finds no 405 in a
 // group that has middleware.
 func (a *API[C]) noRoute(c C) *runtime.Error {
-	return a.unrouted.ErrorFor(a.router.Response(c).Header(), c.Request(), a.depthOf(c.Request()))
+	return a.unrouted.ErrorFor(a.newCall(c), c.Request(), a.depthOf(c.Request()))
+}
+
+// OwnMethods returns the methods for which the application's routes serve the request's path.
+func (current *call[C]) OwnMethods() (methods []string) {
+	a, probe := current.api, *current.c.Request()
+	listed := map[string]bool{}
+	for _, route := range a.router.Routes() {
+		listed[route.Method] = true
+	}
+	for probe.Method = range listed {
+		if found := a.router.Find(&probe); probe.Method != notFoundMethod && !a.routes[found] && a.hasRoute(found) {
+			methods = append(methods, probe.Method)
+		}
+	}
+	return methods
 }
 
 // depthOf returns the number of segments after the group's path, or 0 for a path outside the API.

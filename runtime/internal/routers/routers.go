@@ -5,7 +5,7 @@
 //   - Echo v4 and v5, as pinned in go.mod: the field that holds a context's values, and ServeHTTP
 //     on the call stack
 //   - Fiber v2.52.16 and v3.7.0: the name of the function in adaptor.HTTPMiddleware
-//   - Gin v1.12.0: its writer's Written method
+//   - Gin v1.12.0: its writer's Written method, and its responses to a request without a route
 package routers
 
 import (
@@ -38,6 +38,21 @@ func IsRouter(h http.Handler) bool {
 		return true
 	}
 	return false
+}
+
+// HasNoRoute reports whether h's response to r is known to come from a router that ran no handler.
+// Status and text aren't enough, because a handler can call http.NotFound after a change.
+func HasNoRoute(h http.Handler, r *http.Request, status int, header http.Header, body []byte) bool {
+	if status != http.StatusNotFound && status != http.StatusMethodNotAllowed {
+		return false
+	}
+	if mux, isMux := h.(*http.ServeMux); isMux {
+		if _, pattern := mux.Handler(r); pattern == "" {
+			return true
+		}
+	}
+	// Only Gin's router omits the charset. Context.String and http.NotFound don't.
+	return header.Get("Content-Type") == "text/plain" && (string(body) == "404 page not found" || string(body) == "405 method not allowed")
 }
 
 // Value is a named value in an Echo context.

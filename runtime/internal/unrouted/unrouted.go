@@ -45,8 +45,8 @@ func (a *API) Allows404(r *http.Request) bool {
 
 // ErrorFor returns 405 if r's path has operations for other methods, and otherwise 404. It returns
 // runtime.RouteNotFound instead unless Allows404. depth is the number of segments after the base
-// path, and header is the response's.
-func (a *API) ErrorFor(header http.Header, r *http.Request, depth int) *runtime.Error {
+// path. If w has a method OwnMethods, the 405 also lists the application's methods that it returns.
+func (a *API) ErrorFor(w http.ResponseWriter, r *http.Request, depth int) *runtime.Error {
 	response := runtime.RouteNotFound(r)
 	if !a.Allows404(r) {
 		return response
@@ -59,7 +59,10 @@ func (a *API) ErrorFor(header http.Header, r *http.Request, depth int) *runtime.
 		}
 	}
 	if len(allowed) > 0 && !slices.Contains(allowed, r.Method) {
-		return WrongMethod(header, r, allowed)
+		if application, ok := w.(interface{ OwnMethods() []string }); ok {
+			allowed = append(allowed, application.OwnMethods()...)
+		}
+		return WrongMethod(w.Header(), r, allowed)
 	}
 	response.Status = http.StatusNotFound
 	return response
