@@ -69,8 +69,12 @@ func TestOnlyHandlers404IsStored(t *testing.T) {
 				method, path string
 				status       int
 			}{
-				{"POST", "/other", 201}, {"GET", "/carts", 201},
-				{"POST", "/carts", 404}, {"POST", "/carts", 405}, {"POST", "/*", 404}, {"POST", "/:name", 404},
+				{"POST", "/other", 201},
+				{"GET", "/carts", 201},
+				{"POST", "/carts", 404},
+				{"POST", "/carts", 405},
+				{"POST", "/*", 404},
+				{"POST", "/:name", 404},
 			} {
 				for _, user := range []string{"ann", ""} {
 					headers := []string{"Idempotency-Key", uuid.Must(uuid.NewV7()).String(), "Authorization", user}
