@@ -2,6 +2,7 @@ package routers
 
 import (
 	"net/http"
+	"strings"
 	"testing"
 	"testing/synctest"
 
@@ -54,6 +55,10 @@ func TestRecipes(t *testing.T) {
 		{"chi-both", "", afterChiAuthentication},
 	} {
 		for situation, check := range situations {
+			// Without Protect, a server with authentication advertises no keys.
+			if situation == "keys are advertised" && strings.HasSuffix(r.name, "-middleware") {
+				continue
+			}
 			for kind, name := range names {
 				t.Run(r.name+"/"+situation+"/"+kind, func(t *testing.T) {
 					t.Parallel()
