@@ -8,8 +8,6 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
-
-	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 // TestRestartWithMemoryStore checks a retry after a restart that has deleted the records. The
@@ -40,33 +38,46 @@ func TestRestartWithMemoryStore(t *testing.T) {
 	}
 }
 
-// After a purge, only the record still has the metadata that a commit returned.
+// After a purge, a large commit is replayed from its file, and a creation even without one if its
+// record has the metadata. Without keys, the purge keeps no file.
 func TestReplayOfLargeCommitAfterPurge(t *testing.T) {
 	t.Parallel()
-	const table = "/v1/namespaces/a/tables/t"
-	commit := `{"requirements":[],"updates":[{"action":"set-properties","updates":{"a":"` + strings.Repeat("x", 200_000) + `"}}]}`
-	for flags, want := range map[string]int{
+	const tables = "/v1/namespaces/a/tables"
+	commit := `{"requirements":[],"updates":[{"action":"set-properties","updates":{"b":"c"}}]}`
+	for flags, wantCreation := range map[string]int{
 		"": 200,
 		"--idempotency.max-stored-metadata=32KiB":                                     500,
 		"--idempotency.max-stored-metadata=1MiB --idempotency.max-stored-body=256KiB": 500,
+		"--idempotency.enabled=false":                                                 0,
 	} {
-		warehouse, key := t.TempDir(), newKey(t)
-		p := start(t, append(strings.Fields(flags), "--idempotency.enabled", "--catalog.warehouse", warehouse)...)
+		warehouse, creationKey, commitKey := t.TempDir(), newKey(t), newKey(t)
+		p := start(t, append(strings.Fields(flags), "--catalog.warehouse", warehouse)...)
 		p.createNamespace("a", newKey(t))
-		p.do(http.MethodPost, "/v1/namespaces/a/tables", `{"name":"t","schema":{"type":"struct","fields":[]}}`)
-		first := p.do(http.MethodPost, table, commit, "Idempotency-Key", key)
-		if first.status != 200 {
-			t.Fatalf("the commit returned %d %s, want 200", first.status, first.text)
+		creation := `{"name":"t","location":"file://` + warehouse + `/t","schema":{"type":"struct","fields":[]},` +
+			`"properties":{"a":"` + strings.Repeat("x", 200_000) + `"}}`
+		created := p.do(http.MethodPost, tables, creation, "Idempotency-Key", creationKey)
+		first := p.do(http.MethodPost, tables+"/t", commit, "Idempotency-Key", commitKey)
+		p.do(http.MethodDelete, tables+"/t?purgeRequested=true", "")
+		recreated := p.do(http.MethodPost, tables, creation) // waits for the purge
+		if first.status != 200 || recreated.status != 200 {
+			t.Fatalf("the commit returned %d and the second creation %d, want 200", first.status, recreated.status)
 		}
-		p.do(http.MethodDelete, table+"?purgeRequested=true", "")
-		testkit.Wait(t, "the purge", func() bool {
-			_, err := os.Stat(strings.TrimPrefix(first.body["metadata-location"].(string), "file://"))
-			return os.IsNotExist(err)
-		})
+		if wantCreation == 0 {
+			if _, err := os.Stat(strings.TrimPrefix(first.body["metadata-location"].(string), "file://")); !os.IsNotExist(err) {
+				t.Errorf("with flags %q, stat of the purged file returned %v, want a missing file", flags, err)
+			}
+			continue
+		}
 
-		retry := p.do(http.MethodPost, table, commit, "Idempotency-Key", key)
-		if retry.status != want || want == 200 && retry.text != first.text {
-			t.Errorf("with flags %q, the retry returned %d %.200s, want %d", flags, retry.status, retry.text, want)
+		if retry := p.do(http.MethodPost, tables+"/t", commit, "Idempotency-Key", commitKey); retry.text != first.text {
+			t.Errorf("with flags %q, the commit's retry returned %d %.200s, want the first response", flags, retry.status, retry.text)
+		}
+		if err := os.RemoveAll(warehouse + "/t"); err != nil {
+			t.Fatal(err)
+		}
+		retry := p.do(http.MethodPost, tables, creation, "Idempotency-Key", creationKey)
+		if retry.status != wantCreation || wantCreation == 200 && retry.text != created.text {
+			t.Errorf("with flags %q, the creation's retry returned %d %.200s, want %d", flags, retry.status, retry.text, wantCreation)
 		}
 	}
 }

@@ -68,6 +68,9 @@ func Open(ctx context.Context, s *settings.Settings, t *telemetry.Telemetry, now
 		Logger:     log,
 		Now:        now,
 	}
+	if s.Idempotency.Enabled {
+		config.RecordLifetime = s.Idempotency.KeyLifetime + s.Idempotency.Grace
+	}
 	if config.OnReport, err = newMetricsReportCounter(t); err != nil {
 		return nil, err
 	}

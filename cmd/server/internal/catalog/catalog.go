@@ -88,6 +88,9 @@ type Config struct {
 	// Separator is an additional, URL-encoded separator for namespace levels in paths. Clients can
 	// always use the default, %1F.
 	Separator string
+	// RecordLifetime is how long the guard keeps a record. If it is set, a commit's record has no copy
+	// of large metadata, and the deletion of such metadata files waits this long.
+	RecordLifetime time.Duration
 	// Limits bounds the size of requests.
 	Limits limits.Limits
 	// OnReport is called with the type of each metrics report. It must be fast and safe
@@ -152,7 +155,9 @@ func New(config Config) (*Catalog, error) {
 			return c.deletions.PrepareRegistration(ctx, r, file, dirs)
 		},
 	})
-	c.deletions = deletions.NewQueue(deletions.Config{DB: db, Pool: config.DB, Files: store, Claims: c.claims, Logger: config.Logger, Now: config.Now})
+	c.deletions = deletions.NewQueue(deletions.Config{
+		DB: db, Pool: config.DB, Files: store, Claims: c.claims, Logger: config.Logger, Now: config.Now, RecordLifetime: config.RecordLifetime,
+	})
 	return c, nil
 }
 

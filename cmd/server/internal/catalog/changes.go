@@ -124,7 +124,7 @@ func (c *Catalog) swapBatch(ctx context.Context, tx *database.Tx, set *changeSet
 			remaining = append(remaining, ch)
 			continue
 		}
-		if err := c.scheduleDeletions(ctx, tx, ch.expired); err != nil {
+		if err := c.deletions.ScheduleOldFiles(ctx, tx, ch.file.Content.Table, ch.expired); err != nil {
 			return nil, err
 		}
 		ch.next.UUID = ch.file.UUID
@@ -180,5 +180,5 @@ func (c *Catalog) swapEntry(ctx context.Context, tx *database.Tx, ch change, isS
 			return false, err
 		}
 	}
-	return true, c.scheduleDeletions(ctx, tx, ch.expired)
+	return true, c.deletions.ScheduleOldFiles(ctx, tx, ch.file.Content.Table, ch.expired)
 }

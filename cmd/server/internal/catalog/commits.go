@@ -39,7 +39,7 @@ func (c *Catalog) updateTable(ctx context.Context, _ generated.UpdateTableInput)
 	if result.Repeated && commit.Creates() && !c.maySeeTable(ctx, commit.id) {
 		return nil, responseError(fault.New(fault.StateUnknown, "This commit may already have been applied, but you may not read the table"))
 	}
-	summarizeTableForReplay(ctx, commit.id, result.Table, false)
+	summarizeCommitForReplay(ctx, commit.id, result.Table)
 	return commitResult(ctx, result.Table), nil
 }
 
@@ -107,6 +107,7 @@ func (c *Catalog) createTableFromCommit(ctx context.Context, tx *database.Tx, co
 	if err != nil {
 		return nil, change{}, err
 	}
+	c.deletions.MarkIfLarge(result.Table)
 	file, err := entry.TableFile(result.Table)
 	if err != nil {
 		return nil, change{}, err
@@ -138,6 +139,7 @@ func (c *Catalog) applyToTable(ctx context.Context, tx *database.Tx, set *change
 			return nil, change{}, err
 		}
 	}
+	c.deletions.MarkIfLarge(result.Table)
 	ch, err := c.prepareSwap(ctx, tx, commit.id, e, base, entry.Content{Table: result.Table})
 	ch.expired = result.Expired
 	return result, ch, err
@@ -186,15 +188,6 @@ func (c *Catalog) excludeForeignFiles(ctx context.Context, tx *database.Tx, set 
 		}
 		return err
 	})
-}
-
-func (c *Catalog) scheduleDeletions(ctx context.Context, tx *database.Tx, expired []string) error {
-	for _, file := range expired {
-		if err := tx.ScheduleDeletion(ctx, database.DeleteFile, file, c.config.Now()); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // isClientError reports whether err results in a 4xx, after which clients delete the files of their

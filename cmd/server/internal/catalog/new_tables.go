@@ -97,6 +97,7 @@ func (c *Catalog) planNewTable(ctx context.Context, r *database.Reader, added *a
 	if err != nil {
 		return nil, err
 	}
+	c.deletions.MarkIfLarge(t)
 	return c.planTable(ctx, r, added, t, claims.Request{Namespace: n, IsRandom: creation.Location == ""})
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/cmd/server/internal/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/internal/catalog/deletions"
 	"github.com/onceberg/onceberg/cmd/server/internal/catalog/entry"
 	"github.com/onceberg/onceberg/cmd/server/internal/catalog/icebergtypes"
 	"github.com/onceberg/onceberg/cmd/server/internal/catalog/planning"
@@ -58,6 +59,17 @@ func summarizeTableForReplay(ctx context.Context, id entry.Identifier, t *tables
 	file, err := entry.TableFile(t)
 	s := replaySummary{Location: t.MetadataLocation, UUID: file.UUID, Credentials: credentials}
 	setReplaySummary(ctx, id, s, t.Metadata, err)
+}
+
+// summarizeCommitForReplay omits the copy of large metadata if its file is sure to outlive the
+// record. Otherwise every commit would write the metadata twice.
+func summarizeCommitForReplay(ctx context.Context, id entry.Identifier, t *tables.Table) {
+	metadata := t.Metadata
+	if len(metadata) > deletions.LargeMetadata && deletions.IsMarked(t.MetadataLocation) {
+		metadata = nil
+	}
+	file, err := entry.TableFile(t)
+	setReplaySummary(ctx, id, replaySummary{Location: t.MetadataLocation, UUID: file.UUID}, metadata, err)
 }
 
 func summarizeViewForReplay(ctx context.Context, id entry.Identifier, view *views.View) {

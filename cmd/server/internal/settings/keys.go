@@ -318,7 +318,8 @@ func (s *Settings) idempotencyKeys() []Key {
 		{
 			"idempotency.max-stored-metadata", "1 MiB",
 			sizeValue{&i.MaxStoredMetadata, 1 << 30},
-			"maximum size of the table or view metadata stored for replay after a purge; at most three quarters of idempotency.max-stored-body",
+			"maximum size of the table or view metadata stored for replay after a purge; " +
+				"at most three quarters of idempotency.max-stored-body, and 32 KiB for a table's commit",
 		},
 		{"idempotency.any-uuid-version", "false", boolValue{&i.AnyUUIDVersion}, "accept any UUID as a key, not just a UUIDv7"},
 	}

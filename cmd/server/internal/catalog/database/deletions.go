@@ -35,11 +35,11 @@ type Deletion struct {
 }
 
 // ScheduleDeletion schedules a deletion. It becomes visible when the transaction is committed.
-func (tx *Tx) ScheduleDeletion(_ context.Context, kind, location string, now time.Time) error {
+func (tx *Tx) ScheduleDeletion(_ context.Context, kind, location string, due time.Time) error {
 	if err := tx.beginOnce(); err != nil {
 		return err
 	}
-	tx.deletions = append(tx.deletions, &Deletion{ID: newID(), Kind: kind, Location: location, DueAt: now.UnixMilli()})
+	tx.deletions = append(tx.deletions, &Deletion{ID: newID(), Kind: kind, Location: location, DueAt: due.UnixMilli()})
 	return nil
 }
 

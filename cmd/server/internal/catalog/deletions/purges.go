@@ -18,6 +18,7 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/internal/catalog/files"
 	"github.com/onceberg/onceberg/cmd/server/internal/catalog/manifests/purge"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
+	"github.com/onceberg/onceberg/internal/metadata/tables"
 	"github.com/onceberg/onceberg/internal/metadata/work"
 )
 
@@ -145,7 +146,7 @@ func (q *Queue) purgeTable(ctx context.Context, d *database.Deletion, onSmall fu
 		if err != nil {
 			return err
 		}
-		return q.deleteInSteps(ctx, d, by, obsolete)
+		return q.deleteInSteps(ctx, d, file.Table, by, obsolete)
 	})
 	if errors.Is(err, errOvertaken) {
 		return nil
@@ -156,7 +157,7 @@ func (q *Queue) purgeTable(ctx context.Context, d *database.Deletion, onSmall fu
 // deleteInSteps deletes those files of a purge that belong to no other table. It repeats its checks
 // before each step, because another attempt can finish the purge or unblock its directory at any
 // time, after which new files may reuse the same names.
-func (q *Queue) deleteInSteps(ctx context.Context, d *database.Deletion, by claims.Deleter, obsolete []string) error {
+func (q *Queue) deleteInSteps(ctx context.Context, d *database.Deletion, t *tables.Table, by claims.Deleter, obsolete []string) error {
 	// Filter once up front, so that a single warning covers all foreign files.
 	obsolete, err := q.config.Claims.FilterDeletable(ctx, q.config.DB.Read(), by, obsolete)
 	if err != nil {
@@ -175,7 +176,7 @@ func (q *Queue) deleteInSteps(ctx context.Context, d *database.Deletion, by clai
 		if err != nil {
 			return err
 		}
-		err = q.config.Files.Delete(ctx, step...)
+		err = q.deleteOrSchedule(ctx, t, step)
 		failure = errors.Join(failure, err)
 		mayBeOutage := !files.IsLocal(by.Location) && !errors.Is(err, fs.ErrPermission)
 		if err != nil && mayBeOutage { // one protected file must not block the rest

@@ -49,6 +49,8 @@ type Config struct {
 	Claims *claims.Keeper
 	Logger *slog.Logger
 	Now    func() time.Time
+	// RecordLifetime is how long to keep the metadata files that a replay may need. It may be 0.
+	RecordLifetime time.Duration
 }
 
 // Queue runs the scheduled deletions of a catalog. It is safe for concurrent use.

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/uptrace/bun"
+
 	"github.com/onceberg/onceberg/cmd/server/internal/catalog/claims"
 	"github.com/onceberg/onceberg/cmd/server/internal/catalog/database"
 	"github.com/onceberg/onceberg/cmd/server/internal/catalog/deletions/deletionstate"
@@ -53,7 +55,7 @@ func (q *Queue) PrepareRegistration(ctx context.Context, r *database.Reader, fil
 		if err := lockUnchanged(ctx, tx, sameTables, found.idle); err != nil {
 			return err
 		}
-		return cancelPurges(ctx, tx, found.sameTable)
+		return cancelDeletions(ctx, tx, found)
 	}, nil
 }
 
@@ -124,8 +126,11 @@ func (q *Queue) entriesOfSameTable(ctx context.Context, r *database.Reader, file
 // pattern.
 var unsafeInLike = regexp.MustCompile(`[^\w.-]+`)
 
-// deletionsOfFiles returns the purges in a table's directories, and any deletions of its metadata
-// file.
+// maxLoggedFiles bounds the query for a metadata log, which has 100 entries by default.
+const maxLoggedFiles = 1000
+
+// deletionsOfFiles returns the purges in a table's directories, any deletions of its metadata file,
+// and the delayed deletions of the files in its metadata log.
 func (q *Queue) deletionsOfFiles(ctx context.Context, r *database.Reader, file entry.File, dirs []database.Claim) ([]pendingDeletion, error) {
 	resolved, err := q.config.Files.Resolve(file.MetadataLocation)
 	if err != nil {
@@ -134,35 +139,52 @@ func (q *Queue) deletionsOfFiles(ctx context.Context, r *database.Reader, file e
 	var ofFile []pendingDeletion
 	// Match on the file name only, since a directory can be spelled in several ways.
 	sameName := "%" + unsafeInLike.ReplaceAllString(path.Base(resolved), "%")
+	var logged []string
+	if t := file.Content.Table; t != nil {
+		logged, _ = t.PreviousLocations() // a corrupt log counts as empty
+	}
+	logged = slices.DeleteFunc(logged, func(location string) bool { return !uniqueName.MatchString(location) })
+	logged = append(logged[:min(len(logged), maxLoggedFiles)], file.MetadataLocation) // IN needs a value
 	err = r.Conn().NewSelect().
-		TableExpr("iceberg_deletions AS d").ColumnExpr(deletionColumns).
-		Where(isOldFile).Where("location LIKE ?", sameName).Scan(ctx, &ofFile)
+		TableExpr("iceberg_deletions AS d").ColumnExpr(deletionColumns).Where(isOldFile).
+		Where("location LIKE ? OR attempts = 0 AND due_at > ? AND location IN (?)", sameName, q.config.Now().UnixMilli(), bun.List(logged)).
+		Scan(ctx, &ofFile)
 	if err != nil {
 		return nil, fmt.Errorf("read scheduled deletions: %w: %w", database.ErrUnreachable, err)
 	}
 	ofFile = slices.DeleteFunc(ofFile, func(d pendingDeletion) bool {
 		other, err := q.config.Files.Resolve(d.Location)
-		return err != nil || other != resolved
+		return (err != nil || other != resolved) && !slices.Contains(logged, d.Location)
 	})
 	purges, err := q.pendingPurges(ctx, r, dirs...)
 	return append(purges, ofFile...), err
 }
 
-// cancelPurges removes the locked purges of a table that is being registered again. Their next
-// attempt may be hours away, and would delete the files if by then the user had dropped the table
-// without a purge.
-func cancelPurges(ctx context.Context, tx *database.Tx, purges []pendingDeletion) error {
-	for _, d := range purges {
-		db, err := tx.Begin()
-		if err != nil {
-			return err
+// cancelDeletions removes the locked purges and file deletions of a table that is being registered
+// again. Their next attempt may be hours away, and would delete the files if by then the user had
+// dropped the table without a purge.
+func cancelDeletions(ctx context.Context, tx *database.Tx, found relatedDeletions) error {
+	var canceled []*database.Deletion
+	for _, d := range found.idle {
+		if d.Kind == database.DeleteFile {
+			canceled = append(canceled, d)
 		}
-		if _, err := db.NewDelete().Table("iceberg_deletions").Where("id = ?", d.ID).Exec(ctx); err != nil {
-			return fmt.Errorf("cancel purge: %w: %w", database.ErrUnreachable, err)
-		}
+	}
+	for _, d := range found.sameTable {
+		canceled = append(canceled, &d.Deletion)
 		if err := tx.RemoveEarlierLocation(ctx, d.Location, ""); err != nil {
 			return err
 		}
+	}
+	if len(canceled) == 0 {
+		return nil
+	}
+	db, err := tx.Begin()
+	if err != nil {
+		return err
+	}
+	if _, err := db.NewDelete().Table("iceberg_deletions").Where("id IN (?)", bun.List(idsOf(canceled))).Exec(ctx); err != nil {
+		return fmt.Errorf("cancel deletions: %w: %w", database.ErrUnreachable, err)
 	}
 	return nil
 }

@@ -39,7 +39,8 @@ func MayBeRunning(d *database.Deletion, now time.Time) bool {
 
 // CountFailing returns the number of pending deletions whose first attempt did not succeed.
 func CountFailing(ctx context.Context, db *bun.DB, now time.Time) (int64, error) {
-	count, err := db.NewSelect().Table("iceberg_deletions").Where("attempts > 1 OR due_at > ?", now.Add(longestLease).UnixMilli()).Count(ctx)
+	count, err := db.NewSelect().Table("iceberg_deletions").
+		Where("attempts > 1 OR attempts = 1 AND due_at > ?", now.Add(longestLease).UnixMilli()).Count(ctx)
 	if err != nil {
 		return 0, fmt.Errorf("count failing deletions: %w", err)
 	}
