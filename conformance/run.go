@@ -25,6 +25,9 @@
 //
 //   - A replay must equal the original response or, for a namespace, table or view, a fresh load.
 //     updateProperties may list removed keys as missing, and large-table accepts a 5xx or any JSON.
+//   - updateTable's renamed, dropped and recreated cases also use a table with over 1 MiB of metadata.
+//     If the server rejects such a table, they pass with a remark, and the grades list large-table as
+//     not tested.
 //   - A concurrent duplicate may wait or get a 5xx until the first attempt ends.
 //   - If an applied request gets a 5xx, its retry must neither apply it again nor get a 4xx.
 //   - A key must not stay busy beyond Options.RetryTimeout, or keep getting 500 while new keys work.
@@ -42,6 +45,7 @@
 //     registerTable.
 //   - Scan planning on tables with rows. A second execution of a plan is detected only if the
 //     response changes, and keys aren't tested for fetchScanTasks or for plans after a purge.
+//   - Keys for tables over 1 MiB, except on updateTable.
 //   - Rare races. A race-* case sends only four to six rounds of requests, which appear in the
 //     server's logs with a User-Agent such as "conform (concurrent request 3)".
 //   - A partially applied transaction whose outcome is unknown, because the history case checks

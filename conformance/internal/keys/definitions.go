@@ -166,15 +166,15 @@ var crossedDefinitions = []*definition{
 	{runner.Description{
 		ID: "renamed", Title: "a retry after the object was renamed is replayed", Level: runner.Must, SafeRetries: true,
 		Sentence: equivalentResponse, Source: keyParameter,
-	}, cross(mainKinds, renamed), runner.StateDependent},
+	}, crossAtAnySize(renamed), runner.StateDependent},
 	{runner.Description{
 		ID: "dropped", Title: "a retry after the object was dropped or purged is replayed", Level: runner.Must, SafeRetries: true,
 		Sentence: equivalentResponse, Source: keyParameter,
-	}, cross(mainKinds, dropped, purged), runner.StateDependent},
+	}, crossAtAnySize(dropped, purged), runner.StateDependent},
 	{runner.Description{
 		ID: "recreated", Title: "a retry after the object was dropped and recreated is replayed", Level: runner.Must, SafeRetries: true,
 		Sentence: equivalentResponse, Source: keyParameter,
-	}, cross(mainKinds, recreated), runner.StateDependent},
+	}, crossAtAnySize(recreated), runner.StateDependent},
 	{runner.Description{
 		ID: "new-token", Title: "a retry with a new token for the same principal is replayed", Level: runner.Must, SafeRetries: true,
 		Sentence: equivalentResponse, Source: keyParameter,

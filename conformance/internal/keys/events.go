@@ -140,7 +140,7 @@ func changesTable(operationID string, kind *attemptKind) bool {
 	if operationID == "planTableScan" {
 		return false // a plan lists files, which the purge deletes
 	}
-	return kind == change && concernsObject(operationID, kind) && !strings.HasSuffix(operationID, "View")
+	return (kind == change || kind == largeCommit) && concernsObject(operationID, kind) && !strings.HasSuffix(operationID, "View")
 }
 
 func renameSubject(r *caseRun, f *firstAttempt) error {

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 	"github.com/onceberg/onceberg/conformance/internal/runner"
@@ -41,22 +42,60 @@ func testLargeTable(r *caseRun) error {
 	return failure.With(alsoSmallerTable)
 }
 
+// largeCommit is a change whose response many servers rebuild from the table instead of storing it.
+var largeCommit = &attemptKind{"large", "a table with over 1 MiB of metadata", map[string]preparation{
+	"updateTable": func(r *caseRun) *preparedRequest {
+		p := prepareUpdateTable(r)
+		r.grow(p.subject, largeTableCommits, propertiesPerCommit, largeTableSize)
+		return p
+	},
+}, (*caseRun).sendFirstAttempt}
+
+// crossAtAnySize is like cross for mainKinds. If those pass, it repeats the events for largeCommit,
+// so that a failure there can be attributed to the size. A server that rejects such a table passes
+// with a remark.
+func crossAtAnySize(events ...*event) func(*caseRun) error {
+	return func(r *caseRun) error {
+		err := cross(mainKinds, events...)(r)
+		small := runner.NewResult("", err)
+		if small.Status != runner.Pass || r.operation.ID != "updateTable" {
+			return err
+		}
+		largeErr := only(cross([]*attemptKind{largeCommit}, events...), "updateTable")(r)
+		large := runner.NewResult("", largeErr)
+		switch large.Status {
+		case runner.Fail:
+			return because(largeErr, runner.LargeResponse)
+		case runner.Skipped:
+			large.Finding = fmt.Sprintf("not tested with %s (%s)", largeCommit.title, large.Finding)
+		}
+		return runner.Passf("%s", strings.Trim(small.Finding+"; "+large.Finding, "; "))
+	}
+}
+
+// grow adds properties to a table, and sets r.Err unless it then has at least minSize bytes.
+func (r *caseRun) grow(table subject, commits, propertyCount, minSize int) {
+	var grown rest.Response
+	for batch := 1; batch <= commits && r.Err == nil; batch++ {
+		properties := rest.Padding(batch, propertyCount)
+		properties["conform.step"] = "0"
+		grown = r.SendOrSetError(table.setRequest(properties))
+	}
+	if r.Err == nil && len(grown.Body) < minSize {
+		r.Err = runner.Skipf("the server did not store all of the properties that make the table large")
+	}
+}
+
 // checkRetryAfterGrowth grows a table to at least minSize bytes, commits with a key, undoes the
-// commit and retries it. A server that can't replay the response may return a 5xx or shorter JSON,
-// because neither harms the table.
+// commit and retries it. It accepts a 5xx or shorter JSON, because neither harms the table.
+// crossAtAnySize requires a replay.
 func (r *caseRun) checkRetryAfterGrowth(commits, propertyCount, minSize int) error {
 	p, err := r.prepare()
 	if err != nil {
 		return err
 	}
-	var grown rest.Response
-	for batch := 1; batch <= commits; batch++ {
-		properties := rest.Padding(batch, propertyCount)
-		properties["conform.step"] = "0"
-		grown = r.SendOrSetError(p.subject.setRequest(properties))
-	}
-	if r.Err == nil && len(grown.Body) < minSize {
-		return runner.Skipf("the server did not store all of the properties that make the table large")
+	if r.grow(p.subject, commits, propertyCount, minSize); r.Err != nil {
+		return r.Err
 	}
 	f, err := r.sendFirstAttempt(p)
 	if err != nil {

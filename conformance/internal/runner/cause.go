@@ -93,9 +93,9 @@ var explanations = map[Cause]Explanation{
 		Source:   keyParameter,
 	},
 	LargeResponse: {
-		Title:  "The retry of a commit to a large table is executed again or rejected",
+		Title:  "The retry of a commit to a large table is not replayed",
 		Why:    "A table with a few thousand snapshots is this large, so its commits are not safe to retry.",
-		Advice: "If a response is too large to store, still record the key, and reload the table or return a 5xx.",
+		Advice: "If a response is too large to store, store its metadata file's location, and keep that file as long as the key.",
 	},
 	MismatchedETag: {
 		Title:  "A replay pairs the original metadata with the ETag of newer metadata",

@@ -67,9 +67,19 @@ var eventFaults = []Fault{
 		}),
 	},
 	{
+		Name: "stores no large response, and loads the table by its name", Fails: []string{"renamed", "dropped", "recreated"},
+		Operations: commitCases, Heading: "large table", Finding: "over 1 MiB",
+		install: replayCurrentTable(func(stored, _ *response) bool { return len(stored.body) > 1<<20 }),
+	},
+	{
+		Name: "responds with 500 after the purge of a large table", Fails: []string{"dropped"},
+		Operations: []string{"updateTable/dropped"}, Heading: "large table", Finding: "after a purge",
+		install: failReplaysAfterPurge(1 << 20),
+	},
+	{
 		Name: "responds with 500 after a purge in the background", Fails: []string{"dropped"}, Operations: []string{"updateTable/dropped"},
 		Heading: "after another client changes",
-		install: failReplaysAfterPurge,
+		install: failReplaysAfterPurge(0),
 	},
 	{
 		Name: "starts a new table without the keys of its name", Fails: []string{"recreated"}, Operations: commitCases,
@@ -235,24 +245,26 @@ func purgedTable(q request) string {
 	return q.path
 }
 
-// failReplaysAfterPurge simulates a server whose replays depend on a file that a purge deletes
-// shortly after responding.
-func failReplaysAfterPurge(g *guard) http.Handler {
+// failReplaysAfterPurge returns an install function for a server whose replays of at least minSize
+// bytes depend on a file that a purge deletes shortly after responding.
+func failReplaysAfterPurge(minSize int) func(*guard) http.Handler {
 	const purgeTime = 500 * time.Millisecond
-	var purges sync.Map // purge start times by table path
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		q := readRequest(r)
-		if path := purgedTable(q); path != "" {
-			purges.Store(path, time.Now())
-		}
-		started, isPurged := purges.Load(q.path)
-		lacksFile := isPurged && time.Since(started.(time.Time)) > purgeTime
-		a := serve(g, r)
-		if lacksFile && a.status == http.StatusOK {
-			a.status = http.StatusInternalServerError
-		}
-		a.send(w)
-	})
+	return func(g *guard) http.Handler {
+		var purges sync.Map // purge start times by table path
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			q := readRequest(r)
+			if path := purgedTable(q); path != "" {
+				purges.Store(path, time.Now())
+			}
+			started, isPurged := purges.Load(q.path)
+			lacksFile := isPurged && time.Since(started.(time.Time)) > purgeTime
+			a := serve(g, r)
+			if lacksFile && a.status == http.StatusOK && len(a.body) >= minSize {
+				a.status = http.StatusInternalServerError
+			}
+			a.send(w)
+		})
+	}
 }
 
 func createdTable(q request) string {

@@ -244,6 +244,10 @@ func TestRefusedSetupIsSkipped(t *testing.T) {
 				t.Errorf("with status %d, %s is %s, want a skip: %s", status, r.Case, r.Status, r.Finding)
 			}
 		}
+		r := runSuite(t, &Fault{install: refuses, retryTimeout: shortRetryTimeout}, "updateTable/renamed").Results[0]
+		if r.Status != conformance.Pass || !strings.Contains(r.Finding, "not tested with a table with over 1 MiB") {
+			t.Errorf("with status %d, renamed is %s, want a pass that names the untested table: %s", status, r.Status, r.Finding)
+		}
 	}
 }
 
