@@ -63,18 +63,18 @@ func (l *retryLoop) bufferIfPossible() error {
 }
 
 // forwardOnce sends a request that is neither a known mutation nor harmless, and returns the result
-// from Options.Base unchanged. It avoids idle connections on behalf of the engine behind the proxy,
+// without inspecting it. It avoids idle connections on behalf of the engine behind the proxy,
 // which can't do so itself.
 func (t *Transport) forwardOnce(r *http.Request) (*http.Response, error) {
 	if hasKeyHeader(r) { // net/http resends these itself if an idle connection was closed
-		return t.options.Base.RoundTrip(r)
+		return t.options.sendToBase(r)
 	}
 	l := &retryLoop{options: &t.options, request: r.Clone(r.Context())}
 	if err := l.bufferIfPossible(); err != nil {
 		return nil, err
 	}
 	if !l.buffered {
-		return t.options.Base.RoundTrip(r)
+		return t.options.sendToBase(r)
 	}
 	for {
 		conns := &connectionFilter{rejectsIdle: true}
@@ -82,7 +82,7 @@ func (t *Transport) forwardOnce(r *http.Request) (*http.Response, error) {
 		if err != nil {
 			return nil, err
 		}
-		response, err := t.options.Base.RoundTrip(request)
+		response, err := t.options.sendToBase(request)
 		if err == nil || !conns.hasRejectedAll() {
 			return response, err
 		}

@@ -105,11 +105,11 @@ func newRead(ctx context.Context, mutation *http.Request, op *runtime.Operation,
 	request.Host = mutation.Host
 	maps.Copy(request.Header, mutation.Header)
 	for _, name := range []string{
-		op.KeyHeader, "Content-Type", "Content-Length", "Content-Encoding", "Accept-Encoding", "Expect",
-		"If-Match", "If-None-Match",
+		op.KeyHeader, "Content-Type", "Content-Length", "Content-Encoding", "Expect", "If-Match", "If-None-Match",
 	} {
 		request.Header.Del(name)
 	}
+	acceptOnlyReadable(request.Header)
 	return request, nil
 }
 

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"compress/gzip"
 	"context"
 	"crypto/tls"
 	"net"
@@ -36,7 +37,7 @@ func (o *Options) roundTrip(r *http.Request) (*http.Response, error) {
 		}
 	})
 
-	response, err := o.Base.RoundTrip(r.WithContext(ctx))
+	response, err := o.sendToBase(r.WithContext(ctx))
 	if err != nil {
 		timer.Stop()
 		return nil, err
@@ -47,6 +48,28 @@ func (o *Options) roundTrip(r *http.Request) (*http.Response, error) {
 		return body.Close()
 	}}
 	return response, nil
+}
+
+// acceptOnlyReadable removes Accept-Encoding unless it declines compression, because net/http
+// decompresses a response only if the request lacks that header.
+func acceptOnlyReadable(header http.Header) {
+	if header.Get("Accept-Encoding") != "identity" {
+		header.Del("Accept-Encoding")
+	}
+}
+
+// sendToBase sends a request through Options.Base. If the server uses gzip although the request
+// declines compression, it decompresses the response as net/http would.
+func (o *Options) sendToBase(r *http.Request) (*http.Response, error) {
+	response, err := o.Base.RoundTrip(r)
+	if err == nil && r.Header.Get("Accept-Encoding") == "identity" && strings.EqualFold(response.Header.Get("Content-Encoding"), "gzip") {
+		plain := new(gzip.Reader)
+		_ = plain.Reset(response.Body) // Read returns this error too
+		response.Body, response.ContentLength, response.Uncompressed = streamedBody{plain, response.Body.Close}, -1, true
+		response.Header.Del("Content-Encoding")
+		response.Header.Del("Content-Length")
+	}
+	return response, err
 }
 
 func (o *Options) closeIdleConnections() {

@@ -302,21 +302,23 @@ func TestIncompleteResponse(t *testing.T) {
 		"empty gzip":      {"Content-Type: application/json\r\nContent-Encoding: gzip\r\n", gzipped, ""},
 		"text, no length": {"Content-Type: text/plain\r\n", body, body[:19]},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			header := "HTTP/1.1 200 OK\r\n" + test.header + "\r\n"
-			url, mutations := newRawServer(t, header[:30], header+test.incomplete, header+test.complete)
-			request := newPost(t, url)
-			request.Header.Set("Accept-Encoding", "gzip") // the Transport decompresses the response
-			response, err := newNetworkTransport(t, &http.Transport{}, func(*client.Options) {}).RoundTrip(request)
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer response.Body.Close()
-			text, err := io.ReadAll(response.Body)
-			if string(text) != body || err != nil || mutations.Load() != 3 {
-				t.Errorf("%q %v after %d attempts", text, err, mutations.Load())
-			}
-		})
+		for _, accepted := range []string{"gzip", "identity"} {
+			t.Run(name+", "+accepted, func(t *testing.T) {
+				t.Parallel()
+				header := "HTTP/1.1 200 OK\r\n" + test.header + "\r\n"
+				url, mutations := newRawServer(t, header[:30], header+test.incomplete, header+test.complete)
+				request := newPost(t, url)
+				request.Header.Set("Accept-Encoding", accepted) // the Transport decompresses the response either way
+				response, err := newNetworkTransport(t, &http.Transport{}, func(*client.Options) {}).RoundTrip(request)
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer response.Body.Close()
+				text, err := io.ReadAll(response.Body)
+				if string(text) != body || err != nil || mutations.Load() != 3 {
+					t.Errorf("%q %v after %d attempts", text, err, mutations.Load())
+				}
+			})
+		}
 	}
 }

@@ -106,7 +106,7 @@ func (l *retryLoop) buffer() error {
 		return l.newError(0, nil, err)
 	}
 	l.buffered = true
-	l.request.Header.Del("Accept-Encoding") // otherwise net/http won't decompress responses
+	acceptOnlyReadable(l.request.Header)
 	return nil
 }
 

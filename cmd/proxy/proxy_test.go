@@ -18,6 +18,7 @@ import (
 	"github.com/onceberg/onceberg/client"
 	"github.com/onceberg/onceberg/internal/metadata/metadatatest"
 	"github.com/onceberg/onceberg/internal/proxy"
+	"github.com/onceberg/onceberg/internal/testkit/pipenet"
 	"github.com/onceberg/onceberg/internal/version"
 )
 
@@ -44,6 +45,43 @@ func TestEngineStaysOnTheProxy(t *testing.T) {
 			t.Errorf("the catalog got %s", read[0])
 		}
 	})
+}
+
+// The scripted catalog uses gzip whatever the request accepts, and the proxy must still read it.
+func TestEngineDecidesCompression(t *testing.T) {
+	t.Parallel()
+	for accepted, want := range map[string]string{"": "identity", "identity": "identity", "br": "identity", "zstd, GZIP": "gzip"} {
+		synctest.Test(t, func(t *testing.T) {
+			catalog := &scriptedCatalog{
+				config:    reply{200, `{"overrides":{"uri":"http://a.test"}}`},
+				mutations: []reply{lost, failure(404)},
+				loads:     []reply{applied, {200, `{"metadata":{},"config":{"s3.remote-signing-enabled":"true"}}`}},
+			}
+			url := startProxy(t, serveInMemory(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if got := r.Header.Get("Accept-Encoding"); got != want {
+					t.Errorf("the engine accepts %q, and %s %s accepts %q, want %q", accepted, r.Method, r.URL, got, want)
+				}
+				catalog.ServeHTTP(w, r)
+			})))
+			engine := &http.Transport{DialContext: pipenet.Dial, DisableCompression: true}
+			defer engine.CloseIdleConnections()
+			for _, c := range []struct{ method, path, body, want string }{
+				{"POST", tablePath, secondAppend, `"snapshot-id":20`},
+				{"GET", tablePath, "", `"uri":`},
+				{"GET", "/v1/config", "", `{"overrides":{}}`},
+				{"POST", "/v1/extension", "{}", "CatalogException"},
+			} {
+				var header []string
+				if accepted != "" {
+					header = []string{"Accept-Encoding", accepted}
+				}
+				got, gotHeader := sendOn(t, engine, c.method, url+c.path, c.body, header...)
+				if !strings.Contains(got.body, c.want) || gotHeader.Get("Content-Encoding") != "" {
+					t.Errorf("the engine accepts %q: %s %s returned %v with %v, want plain text with %s", accepted, c.method, c.path, got, gotHeader, c.want)
+				}
+			}
+		})
+	}
 }
 
 // newHandler returns the proxy's handler, for tests that read its log or its raw header names.
@@ -255,10 +293,10 @@ func TestConcurrentResponsesStayApart(t *testing.T) {
 //
 //	go test ./cmd/proxy -run '^$' -bench Latency
 //
-// In its own process, the proxy takes 1.4 to 2.4 times ReverseProxy's CPU for 0.1 MB of metadata,
-// and 3 to 4.6 times for 1 MB, depending on its content. The largest extra cost is validating the
-// JSON, so that a truncated response never reaches the engine. For that, it also decompresses a gzip
-// response, which ReverseProxy can pass on.
+// In its own process, the proxy takes 1.1 times ReverseProxy's CPU to load 0.1 MB of metadata, and
+// about twice for 1 MB. The largest extra cost is validating the JSON, so that a truncated response
+// never reaches the engine. If the engine asks for gzip, the proxy also decompresses a response that
+// ReverseProxy can pass on, and takes 2.6 and 5.5 times its CPU.
 func BenchmarkLatency(b *testing.B) {
 	for _, size := range []int{4_000, 100_000, 1_000_000} {
 		metadata := `{"metadata-location":"m.json","metadata":` + string(metadatatest.WithSnapshots("s3://lake/t", 2, size/620)) + "}"
