@@ -28,10 +28,10 @@ func mayHaveJavaFixed(metadata map[string][]byte) bool {
 // bytes, so other readers fail or get wrong values. The header doesn't identify the writer's
 // version, so the correction is applied only if all records decode with it. text is the file after
 // its header, and blocks holds the records in it.
-func withFixedAsBytes(metadata map[string][]byte, sync []byte, text net.Buffers, blocks [][]byte) map[string][]byte {
+func withFixedAsBytes(metadata map[string][]byte, text net.Buffers, blocks [][]byte) map[string][]byte {
 	schema, corrected := metadata["avro.schema"], maps.Clone(metadata)
 	corrected["avro.schema"] = javaFixedField.ReplaceAll(schema, []byte(`"name":"$1","type":["null","bytes"]`))
-	header := appendHeader(nil, corrected, sync)
+	header := appendHeader(nil, corrected, outputSync)
 	counter, err := newItemCounter(corrected["avro.schema"])
 	for i := 0; i < len(blocks) && err == nil; i++ {
 		_, _, err = counter.count(blocks[i])

@@ -40,6 +40,8 @@ func (e *LimitError) Error() string {
 var (
 	errBroken = errors.New("the file is truncated or not an Avro file")
 	magic     = []byte("Obj\x01")
+	// outputSync replaces each file's random sync marker in a Reader's output.
+	outputSync = make([]byte, syncSize)
 )
 
 func appendHeader(out []byte, metadata map[string][]byte, sync []byte) []byte {

@@ -84,7 +84,7 @@ func NewReader(in io.Reader, limits Limits) *Reader {
 			}
 		}
 		if r.err == nil {
-			metadata = withFixedAsBytes(metadata, r.sync, r.ready, blocks)
+			metadata = withFixedAsBytes(metadata, r.ready, blocks)
 		}
 	}
 	r.metadata = metadata
@@ -103,11 +103,22 @@ func (r *Reader) SetContent(content string) {
 	}
 }
 
+// TakeHeader removes the header from the output and returns it, or nil after an error or a call to
+// [Reader.Read]. The blocks of one file may follow those of another whose header is equal.
+func (r *Reader) TakeHeader() (header []byte) {
+	if r.metadata != nil {
+		header, r.metadata = appendHeader(nil, r.metadata, outputSync), nil
+	}
+	return header
+}
+
+// IsLarge reports whether the reader has needed more than 1 MiB.
+func (r *Reader) IsLarge() bool { return r.isLarge }
+
 // Read implements [io.Reader].
 func (r *Reader) Read(p []byte) (int, error) {
-	if r.metadata != nil {
-		r.ready = append(net.Buffers{appendHeader(nil, r.metadata, r.sync)}, r.ready...)
-		r.metadata = nil
+	if header := r.TakeHeader(); header != nil {
+		r.ready = append(net.Buffers{header}, r.ready...)
 	}
 	for len(r.ready) == 0 && !r.hasEnded && r.err == nil {
 		r.countItems(r.readBlock())
@@ -213,7 +224,7 @@ func (r *Reader) readBlock() []byte {
 		r.fail(err)
 	}
 	if count > 0 || len(block) > 0 {
-		r.ready = append(r.ready, binary.AppendVarint(binary.AppendVarint(nil, count), int64(len(block))), block, r.sync)
+		r.ready = append(r.ready, binary.AppendVarint(binary.AppendVarint(nil, count), int64(len(block))), block, outputSync)
 	}
 	return block
 }

@@ -62,6 +62,7 @@ func TestOnlyOtherFormsAreCorrected(t *testing.T) {
 		return record("r102") + `},{"name":"split_offsets","type":{"type":"array","items":` + items + `}`
 	}
 	const fixed = `{"type":"fixed","name":"long","size":1}`
+	outputSync := strings.Repeat("\x00", 16)
 	for name, c := range map[string]struct{ partition, content, wantSchema, wantBlock string }{
 		"Java's form":              {offsets(`"long"`), "\x03\x04ab\x00", offsets(`"long"`), "\x0a\x03\x04ab\x00"},
 		"items with a size":        {offsets(`["null","long"]`), "\x03\x08\x02a\x02b\x00", `"items":"long"`, "\x08\x04ab\x00"},
@@ -72,7 +73,7 @@ func TestOnlyOtherFormsAreCorrected(t *testing.T) {
 		if err == nil {
 			_, err = ocf.NewReader(bytes.NewReader(plain))
 		}
-		if err != nil || !bytes.Contains(plain, []byte(c.wantSchema)) || !bytes.HasSuffix(plain, []byte(c.wantBlock+"0123456789abcdef")) {
+		if err != nil || !bytes.Contains(plain, []byte(c.wantSchema)) || !bytes.HasSuffix(plain, []byte(c.wantBlock+outputSync)) {
 			t.Errorf("%s: unpack = %q, %v, want %s in the schema and the block %q", name, plain, err, c.wantSchema, c.wantBlock)
 		}
 	}

@@ -52,23 +52,22 @@ func (r *manifestReader) readList(ctx context.Context, files iceio.IO, snapshot 
 func (r *manifestReader) readManifests(ctx context.Context, all []manifest, visit func(manifest, iceberg.ManifestEntry) error) error {
 	files := readahead.New(r.files, snapshots.SmallManifests(all))
 	defer files.Close()
+	var entries snapshots.Decoder
 	for _, m := range all {
-		if err := r.readEntries(ctx, m, files, visit); err != nil {
+		if err := r.readEntries(ctx, m, files, &entries, visit); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (r *manifestReader) readEntries(ctx context.Context, m manifest, files iceio.IO, visit func(manifest, iceberg.ManifestEntry) error) error {
+func (r *manifestReader) readEntries(ctx context.Context, m manifest, files iceio.IO, entries *snapshots.Decoder, visit func(manifest, iceberg.ManifestEntry) error) error {
 	defer r.memory.endLargeRead()
 	var visitErr error
 	err := r.decode(ctx, "manifest", files, m.FilePath(), manifests.Limits{Size: maxManifestSize, Records: manifests.MaxRecords}, func(plain *manifests.Reader) error {
-		entries, err := snapshots.NewEntryReader(m.ManifestFile, plain)
-		if err != nil {
+		if err := entries.Start(m.ManifestFile, plain); err != nil {
 			return err
 		}
-		defer entries.Close()
 		for visitErr == nil && ctx.Err() == nil {
 			entry, err := entries.ReadEntry()
 			if errors.Is(err, io.EOF) {
