@@ -192,7 +192,8 @@ bench: deps ## run the benchmarks in docs/testing.md (slow; needs Linux, Maven a
 	@scripts/deps interop && scripts/deps minio
 	$(BENCH) 'Streaming|SlowLink' -benchtime 9x ./cmd/server/tests/bench
 	$(BENCH) 'Commits|HotTable' -benchtime 5x ./cmd/server/tests/bench
-	$(BENCH) LargeRecord -benchtime 50x ./cmd/server/tests/bench
+	$(BENCH) TableSize -benchtime 3x ./cmd/server/tests/bench
+	$(BENCH) Replay -benchtime 50x ./cmd/server/tests/bench
 	$(BENCH) ManyTables -benchtime 10x ./cmd/server/tests/bench
 	$(BENCH) 'Planning|Distance' -benchtime 1x ./cmd/server/tests/bench
 	$(BENCH) Upgrade -benchtime 1x ./cmd/server/tests/bench

@@ -2,6 +2,7 @@ package bench
 
 import (
 	"fmt"
+	"io"
 	"maps"
 	"math/rand/v2"
 	"net/http"
@@ -28,15 +29,30 @@ func (t *table) setProperty(b *testing.B) {
 		"write.metadata.previous-versions-max":"10"}}]}`, rand.Int()), plain) // a short log keeps the size constant
 }
 
-const keptSnapshots = 10
-
 // appendAndExpire adds a snapshot and removes the oldest one, which keeps the table's size constant.
 func (t *table) appendAndExpire(b *testing.B) {
-	oldest := metadatatest.SnapshotID(t.snapshots + 1 - keptSnapshots)
+	t.expired++
+	oldest := metadatatest.SnapshotID(t.expired)
 	t.appendSnapshot(b, plain, fmt.Sprintf(`,{"action":"remove-snapshots","snapshot-ids":[%d]}`, oldest))
 }
 
-// contender is a server with its own database, and the clients that commit to it.
+// workload is what the variants of a comparison have in common.
+type workload struct {
+	database           string
+	clients, snapshots int
+	commit             func(*table, *testing.B)
+	// turns is the number of turns in a round.
+	turns int
+}
+
+// variant is one way to run a server. start gets the catalog's DSN.
+type variant struct {
+	name      string
+	sendsKeys bool
+	start     func(b *testing.B, dsn string) server
+}
+
+// contender is a running variant with its own database, and the clients that commit to it.
 type contender struct {
 	server  server
 	tables  []*table // one for each client
@@ -46,36 +62,60 @@ type contender struct {
 	results map[string]samples // by unit
 }
 
-// startContender starts the "disabled", "keyless" or "keyed" variant of BenchmarkCommits.
-func startContender(b *testing.B, variant, database string, clients int, commit func(*table, *testing.B)) *contender {
-	c := &contender{commit: commit, results: map[string]samples{}}
+func (w workload) start(b *testing.B, v variant) *contender {
+	c := &contender{commit: w.commit, results: map[string]samples{}}
 	dsn := "sqlite:" + filepath.Join(b.TempDir(), "catalog.db")
-	if database != "sqlite" {
+	if w.database != "sqlite" {
 		dsn = testdb.Postgres(b).Database(b)
 		var err error
 		c.db, err = sqlstore.OpenDB(b.Context(), dsn, sqlstore.Options{})
 		check(b, err)
 		b.Cleanup(func() { c.db.Close() })
 	}
-	if strings.HasSuffix(database, "-2ms") {
+	if strings.HasSuffix(w.database, "-2ms") {
 		c.proxy, dsn = testdb.Postgres(b).Proxy(b, dsn)
 		c.proxy.SetDelay(2 * time.Millisecond)
 	}
-	flags := []string{"--catalog.dsn", dsn, "--catalog.max-pool-size=16"}
-	if variant == "disabled" {
-		flags = append(flags, disableKeys)
-	} else if database == "two-phase-2ms" {
-		flags = append(flags, "--idempotency.sql.dsn", dsn, "--idempotency.sql.max-pool-size=16")
-	}
-	c.server = startOnceberg(b, newStorage(b.TempDir(), ""), flags...)
-	c.server.keys = variant == "keyed"
-	for range clients {
-		t := c.server.register(b, keptSnapshots)
+	c.server = v.start(b, dsn)
+	c.server.keys = v.sendsKeys
+	for range w.clients {
+		t := c.server.register(b, w.snapshots)
 		t.setProperty(b)
 		c.tables = append(c.tables, t)
 	}
-	c.commitFor(b, time.Second) // opens the connections
+	c.commitFor(b, time.Duration(w.turns)*100*time.Millisecond) // opens the connections and grows the heap
 	return c
+}
+
+// compare prints each variant's costs per commit, and their ratios to those of the first variant.
+func (w workload) compare(b *testing.B, variants ...variant) {
+	var all []*contender
+	for _, v := range variants {
+		all = append(all, w.start(b, v))
+	}
+	for b.Loop() {
+		w.measureRound(b, all)
+	}
+	b.ReportMetric(0, "ns/op") // hides the duration of a round
+	b.ReportMetric(all[0].tables[0].size(b), "metadata-bytes")
+	for _, unit := range slices.Sorted(maps.Keys(all[0].results)) {
+		baseline := all[0].results[unit]
+		line := fmt.Sprintf("%s: %s %v", unit, variants[0].name, baseline)
+		for i := 1; i < len(all); i++ {
+			line += fmt.Sprintf(", %s %s", variants[i].name, all[i].results[unit].relativeTo(baseline))
+		}
+		b.Log(line)
+	}
+}
+
+// size returns the size of the table's metadata, as a load returns it.
+func (t *table) size(b *testing.B) float64 {
+	response, err := client.Get(t.url)
+	check(b, err)
+	defer response.Body.Close()
+	size, err := io.Copy(io.Discard, response.Body)
+	check(b, err)
+	return float64(size)
 }
 
 // counters returns the resources used so far, by unit. The database's CPU time is that of the
@@ -113,14 +153,14 @@ func (c *contender) takeTurn(b *testing.B, totals map[string]float64) {
 	}
 }
 
-// measureRound gives each contender three seconds, because shorter rounds vary too much. They take
-// short turns, so that other load on the machine affects them alike.
-func measureRound(b *testing.B, all ...*contender) {
+// measureRound has the contenders take short turns, so that other load on the machine affects them
+// alike.
+func (w workload) measureRound(b *testing.B, all []*contender) {
 	totals := map[*contender]map[string]float64{}
 	for _, c := range all {
 		totals[c] = map[string]float64{}
 	}
-	for range 10 {
+	for range w.turns {
 		for _, i := range rand.Perm(len(all)) {
 			all[i].takeTurn(b, totals[all[i]])
 		}
@@ -167,20 +207,27 @@ func BenchmarkCommits(b *testing.B) {
 	} {
 		for _, clients := range []int{1, 16} {
 			b.Run(fmt.Sprintf("%s/%s/%d-clients", c.name, c.database, clients), func(b *testing.B) {
-				disabled := startContender(b, "disabled", c.database, clients, c.commit)
-				keyless := startContender(b, "keyless", c.database, clients, c.commit)
-				keyed := startContender(b, "keyed", c.database, clients, c.commit)
-				for b.Loop() {
-					measureRound(b, disabled, keyless, keyed)
-				}
-				b.ReportMetric(0, "ns/op") // hides the duration of a round
-				for _, unit := range slices.Sorted(maps.Keys(disabled.results)) {
-					baseline := disabled.results[unit]
-					b.Logf("%s: disabled %v, keyless %s, keyed %s",
-						unit, baseline, keyless.results[unit].relativeTo(baseline), keyed.results[unit].relativeTo(baseline))
-				}
+				workload{c.database, clients, 10, c.commit, 10}.compare(b, serverVariants(buildServer(b), c.database == "two-phase-2ms")...)
 			})
 		}
+	}
+}
+
+// serverVariants returns the catalog server with keys disabled, and with keyless and keyed requests.
+func serverVariants(binary string, isTwoPhase bool) []variant {
+	start := func(b *testing.B, dsn string, flags ...string) server {
+		return startBinary(b, binary, newStorage(b.TempDir(), ""), append(flags, "--catalog.dsn", dsn, "--catalog.max-pool-size=16")...)
+	}
+	enabled := func(b *testing.B, dsn string) server {
+		if isTwoPhase {
+			return start(b, dsn, "--idempotency.sql.dsn", dsn, "--idempotency.sql.max-pool-size=16")
+		}
+		return start(b, dsn)
+	}
+	return []variant{
+		{"disabled", false, func(b *testing.B, dsn string) server { return start(b, dsn, disableKeys) }},
+		{"keyless", false, enabled},
+		{"keyed", true, enabled},
 	}
 }
 

@@ -1,66 +1,88 @@
 package bench
 
 import (
-	"fmt"
+	"flag"
 	"testing"
 	"time"
 
 	"github.com/google/uuid"
+
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// BenchmarkLargeRecord measures the server's CPU time for a table with 1 MB of metadata, nearly the
-// most that a record holds by default. It compares a keyed commit with one on a server with keys
-// disabled, and a replay with a load. The starter server can't disable keys, because its handlers
-// need transactional mode. docs/testing.md has the results.
-func BenchmarkLargeRecord(b *testing.B) {
-	s := newStorage(b.TempDir(), "")
-	b.Run("server", func(b *testing.B) { measureLargeRecord(b, startOnceberg(b, s), new(startOnceberg(b, s, disableKeys))) })
-	b.Run("starter", func(b *testing.B) { measureLargeRecord(b, startStarter(b, s), nil) })
+var otherCheckout = flag.String("checkout", "", "absolute path of another checkout, whose keyed commits BenchmarkTableSize also measures")
+
+// BenchmarkTableSize compares appends to tables of several sizes with those on the same server with
+// keys disabled, which writes neither a record nor a mark. Each of four clients has its own table.
+// SQLite's CPU time is part of the server's. docs/testing.md has the results.
+//
+//	go test ./cmd/server/tests/bench -run '^$' -bench TableSize -benchtime 3x -timeout 1h
+func BenchmarkTableSize(b *testing.B) {
+	b.Run("server", func(b *testing.B) {
+		variants := serverVariants(buildServer(b), false)
+		if *otherCheckout != "" {
+			keyed := serverVariants(testproc.Build(b, *otherCheckout, "./cmd/server"), false)[2]
+			variants = append(variants, variant{"other", true, keyed.start})
+		}
+		compareSizes(b, variants)
+	})
+	b.Run("starter", func(b *testing.B) {
+		unchanged := buildStarter(b, root)
+		variants := []variant{
+			{"disabled", false, buildStarter(b, root, withoutGuard...)},
+			{"keyless", false, unchanged},
+			{"keyed", true, unchanged},
+			{"no-hook", true, buildStarter(b, root, withoutHook)},
+		}
+		if *otherCheckout != "" {
+			variants = append(variants, variant{"other", true, buildStarter(b, *otherCheckout)})
+		}
+		compareSizes(b, variants)
+	})
 }
 
-func measureLargeRecord(b *testing.B, node server, disabled *server) {
-	const snapshots, requestsPerTurn = 1250, 8
-	t := node.register(b, snapshots)
-	var commits int
-	var body, key string
-	commit := func(t *table, newKey string) {
-		commits++
-		key = newKey
-		body = fmt.Sprintf(`{"requirements":[],"updates":[{"action":"set-properties","updates":{"n":"%d"}}]}`, commits)
-		t.server.sendWithKey(b, "POST", t.url, body, plain, key)
+func compareSizes(b *testing.B, variants []variant) {
+	for _, database := range []string{"postgres", "sqlite"} {
+		for _, size := range []struct {
+			name      string
+			snapshots int
+		}{{"5kB", 2}, {"100kB", 120}, {"1MB", 1200}, {"4MB", 5000}} {
+			b.Run(database+"/"+size.name, func(b *testing.B) {
+				workload{database, 4, size.snapshots, (*table).appendAndExpire, 2}.compare(b, variants...)
+			})
+		}
 	}
-	type step struct {
-		name string
-		node server
-		send func()
+}
+
+// BenchmarkReplay compares the server's CPU time for the replay of a commit and for a load, with
+// 1 MB of metadata. docs/testing.md has the results.
+func BenchmarkReplay(b *testing.B) {
+	b.Run("server", func(b *testing.B) { measureReplay(b, startOnceberg(b, newStorage(b.TempDir(), ""))) })
+	b.Run("starter", func(b *testing.B) { measureReplay(b, buildStarter(b, root)(b, "")) })
+}
+
+func measureReplay(b *testing.B, node server) {
+	const requestsPerTurn = 8
+	t, key, body := node.register(b, 1200), uuid.Must(uuid.NewV7()).String(), "{"+newProperty()+"}"
+	steps := map[string]func(){
+		"replay": func() { node.sendWithKey(b, "POST", t.url, body, plain, key) },
+		"load":   func() { node.send(b, "GET", t.url, "", plain) },
 	}
-	steps := []step{
-		{"keyed", node, func() { commit(t, uuid.Must(uuid.NewV7()).String()) }},
-		{"replay", node, func() { node.sendWithKey(b, "POST", t.url, body, plain, key) }},
-		{"load", node, func() { node.send(b, "GET", t.url, "", plain) }},
-	}
-	if disabled != nil {
-		baseline := disabled.register(b, snapshots)
-		steps = append(steps, step{"disabled", *disabled, func() { commit(baseline, "") }})
-	}
+	steps["replay"]() // the first attempt
 
 	spent := map[string]time.Duration{}
 	for b.Loop() {
-		for _, step := range steps {
-			before := step.node.cpuTime(b)
+		for name, send := range steps {
+			before := node.cpuTime(b)
 			for range requestsPerTurn {
-				step.send()
+				send()
 			}
-			spent[step.name] += step.node.cpuTime(b) - before
+			spent[name] += node.cpuTime(b) - before
 		}
 	}
 	b.ReportMetric(0, "ns/op") // hides the duration of a round
-	b.ReportMetric(float64(len(t.metadata)), "metadata-bytes")
 	for name, total := range spent {
 		b.ReportMetric(total.Seconds()*1000/float64(b.N*requestsPerTurn), name+"-ms")
-	}
-	if disabled != nil {
-		b.ReportMetric(spent["keyed"].Seconds()/spent["disabled"].Seconds(), "keyed/disabled")
 	}
 	b.ReportMetric(spent["replay"].Seconds()/spent["load"].Seconds(), "replay/load")
 }

@@ -62,8 +62,10 @@ const plain = "identity"
 type table struct {
 	server    server
 	url       string
+	location  string
 	metadata  []byte // as registered
-	snapshots int
+	snapshots int    // ever added
+	expired   int
 }
 
 var manifestListID = regexp.MustCompile(`[0-9a-f-]{36}\.avro`)
@@ -83,16 +85,20 @@ func (s server) register(b *testing.B, snapshots int) *table {
 	namespace := s.url + "/v1/namespaces/" + name
 	s.send(b, "POST", s.url+"/v1/namespaces", `{"namespace":["`+name+`"]}`, plain)
 	s.send(b, "POST", namespace+"/register", `{"name":"t","metadata-location":"`+location+`.metadata.json"}`, plain)
-	return &table{s, namespace + "/tables/t", metadata, snapshots}
+	return &table{server: s, url: namespace + "/tables/t", location: location, metadata: metadata, snapshots: snapshots}
 }
 
-// appendSnapshot sends the commit of an append. Each extra update must start with a comma.
+// appendSnapshot sends the commit of an append, whose snapshot is as large as the registered ones.
+// Each extra update must start with a comma.
 func (t *table) appendSnapshot(b *testing.B, coding string, extraUpdates ...string) (rejections int) {
 	t.snapshots++
 	return t.server.send(b, "POST", t.url, fmt.Sprintf(`{"requirements":[{"type":"assert-ref-snapshot-id","ref":"main","snapshot-id":%[1]d}],
 		"updates":[{"action":"add-snapshot","snapshot":{"snapshot-id":%[2]d,"parent-snapshot-id":%[1]d,"sequence-number":%[3]d,
-		"timestamp-ms":%[4]d,"manifest-list":"snap-%[2]d.avro","schema-id":0,"summary":{%[5]s}}},
+		"timestamp-ms":%[4]d,"manifest-list":"%[7]s/metadata/snap-%[2]d-1-%[8]s.avro","schema-id":0,"summary":{%[5]s,
+		"added-data-files":"1","added-records":"1000","added-files-size":"123456","changed-partition-count":"1",
+		"total-records":"%[3]d000","total-files-size":"1234567890","total-data-files":"%[3]d","total-delete-files":"0",
+		"total-position-deletes":"0","total-equality-deletes":"0"}}},
 		{"action":"set-snapshot-ref","ref-name":"main","type":"branch","snapshot-id":%[2]d}%[6]s]}`,
 		metadatatest.SnapshotID(t.snapshots-1), metadatatest.SnapshotID(t.snapshots), t.snapshots, time.Now().UnixMilli(),
-		engineSummary, strings.Join(extraUpdates, "")), coding)
+		engineSummary, strings.Join(extraUpdates, ""), t.location, uuid.New()), coding)
 }
