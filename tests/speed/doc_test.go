@@ -3,6 +3,6 @@
 // so that the library doesn't depend on ogen.
 package speed
 
-//go:generate go tool gen --spec openapi.yaml --out internal/ours --package ours --validate --also createTable,updateTable,registerTable
+//go:generate go tool gen --spec openapi.yaml --out internal/ours --package ours --validate --also createTable,updateTable,dropTable,registerTable,setOwner
 //go:generate go tool oapi-codegen --config oapi-codegen.yaml openapi.yaml
 //go:generate go tool ogen --config ogen.yaml --target internal/ogen --package ogen --clean --loglevel warn openapi.yaml

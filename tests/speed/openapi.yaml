@@ -28,6 +28,19 @@ paths:
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Commit"}}}}
       responses:
         "200": {description: the table, content: {application/json: {schema: {$ref: "#/components/schemas/Table"}}}}
+    delete:
+      operationId: dropTable
+      parameters:
+        - {name: namespace, in: path, required: true, schema: {type: string}}
+        - {name: table, in: path, required: true, schema: {type: string}}
+      responses:
+        "204": {description: dropped}
+  /v1/owner:
+    post:
+      operationId: setOwner
+      requestBody: {required: true, content: {application/x-www-form-urlencoded: {schema: {$ref: "#/components/schemas/Owner"}}}}
+      responses:
+        "200": {description: the owner, content: {application/json: {schema: {$ref: "#/components/schemas/Owner"}}}}
   /v1/register:
     post:
       operationId: registerTable
@@ -43,6 +56,13 @@ components:
         namespace: {type: string}
         name: {type: string, minLength: 1}
         version: {type: integer, format: int64, minimum: 1}
+    Owner:
+      type: object
+      required: [name, team, level]
+      properties:
+        name: {type: string, minLength: 1}
+        team: {type: string}
+        level: {type: integer, format: int64, minimum: 1}
     Table:
       type: object
       required: [name, columns, properties]

@@ -11,7 +11,7 @@ import (
 	"github.com/onceberg/onceberg/internal/wire/jsonread"
 )
 
-// operation is a request and the body of its 200 response.
+// operation is a request and the body of its 200 response, or no body for a 204.
 type operation struct {
 	name, method, target string
 	request, response    string
@@ -21,16 +21,19 @@ type operation struct {
 const (
 	tables     = "/v1/namespaces/sales/tables"
 	register   = "/v1/register"
+	owner      = "/v1/owner"
 	identifier = `{"namespace":"sales","name":"orders","version":100}`
 )
 
-// keylessOperations returns two small requests, and two with 2 and 20 kB of JSON in each direction.
+// keylessOperations returns four small requests, and two with 2 and 20 kB of JSON in each direction.
 func keylessOperations() []operation {
 	table, _ := bodies(18)
 	wideTable, wideCommit := bodies(200)
 	return []operation{
 		{"smallGET", http.MethodGet, tables + "?pageToken=orders&pageSize=100", "", identifier, 40},
 		{"smallJSON", http.MethodPost, register, identifier, identifier, 40},
+		{"smallForm", http.MethodPost, owner, "name=Data+Platform&team=analytics&level=3", `{"name":"Data Platform","team":"analytics","level":3}`, 40},
+		{"smallDELETE", http.MethodDelete, tables + "/orders", "", "", 40},
 		{"objects2kB", http.MethodPost, tables + "?stage=false", table, table, 20},
 		{"unions20kB", http.MethodPost, tables + "/orders", wideCommit, wideTable, 3},
 	}
@@ -58,7 +61,9 @@ func repeat(count int, format string) string {
 func (op operation) send(b *testing.B, s *server, key string) (*http.Response, []byte) {
 	r, err := http.NewRequestWithContext(b.Context(), op.method, s.url+op.target, strings.NewReader(op.request))
 	check(b, err)
-	if op.request != "" {
+	if op.target == owner {
+		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	} else if op.request != "" {
 		r.Header.Set("Content-Type", "application/json")
 	}
 	if key != "" {
@@ -77,8 +82,12 @@ func (op operation) mustSucceed(b *testing.B, s *server, key string, isRetry boo
 	response, body := op.send(b, s, key)
 	got, isJSON := jsonread.AppendCanonical(nil, body)
 	want, _ := jsonread.AppendCanonical(nil, []byte(op.response))
-	if response.StatusCode != http.StatusOK || !isJSON || !bytes.Equal(got, want) {
-		b.Fatalf("%s returned %d %s, want 200 %s", s.name, response.StatusCode, body, op.response)
+	isRight := response.StatusCode == http.StatusOK && isJSON && bytes.Equal(got, want)
+	if op.response == "" {
+		isRight = response.StatusCode == http.StatusNoContent
+	}
+	if !isRight {
+		b.Fatalf("%s returned %d %s, want a success with the body %q", s.name, response.StatusCode, body, op.response)
 	}
 	if isReplay := response.Header.Get("Idempotency-Replayed") == "true"; isReplay != isRetry {
 		b.Fatalf("%s: replayed is %t, want %t", s.name, isReplay, isRetry)

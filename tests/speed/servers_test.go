@@ -15,7 +15,7 @@ import (
 )
 
 // In each server, listTables returns its parameters, updateTable returns a table with all updates,
-// and the other operations return their body.
+// and the other operations return their body, if any.
 
 func newOurs(context.Context, string) (http.Handler, error) {
 	records, err := memory.New(memory.Options{})
@@ -36,6 +36,8 @@ var ourAPI = ours.API{
 		return &ours.Identifier{Namespace: in.Namespace, Name: *in.PageToken, Version: *in.PageSize}, nil
 	},
 	RegisterTable: func(_ context.Context, in ours.RegisterTableInput) (*ours.Identifier, error) { return &in.Body, nil },
+	SetOwner:      func(_ context.Context, in ours.SetOwnerInput) (*ours.Owner, error) { return &in.Body, nil },
+	DropTable:     func(context.Context, ours.DropTableInput) error { return nil },
 	CreateTable:   func(_ context.Context, in ours.CreateTableInput) (*ours.Table, error) { return &in.Body, nil },
 	UpdateTable: func(_ context.Context, in ours.UpdateTableInput) (*ours.Table, error) {
 		table := &ours.Table{Name: in.Table}
@@ -82,6 +84,14 @@ func (oapiBackend) RegisterTable(_ context.Context, in oapi.RegisterTableRequest
 	return oapi.RegisterTable200JSONResponse(*in.Body), nil
 }
 
+func (oapiBackend) SetOwner(_ context.Context, in oapi.SetOwnerRequestObject) (oapi.SetOwnerResponseObject, error) {
+	return oapi.SetOwner200JSONResponse(*in.Body), nil
+}
+
+func (oapiBackend) DropTable(context.Context, oapi.DropTableRequestObject) (oapi.DropTableResponseObject, error) {
+	return oapi.DropTable204Response{}, nil
+}
+
 func (oapiBackend) CreateTable(_ context.Context, in oapi.CreateTableRequestObject) (oapi.CreateTableResponseObject, error) {
 	return oapi.CreateTable200JSONResponse(*in.Body), nil
 }
@@ -114,6 +124,12 @@ func (ogenBackend) ListTables(_ context.Context, in ogen.ListTablesParams) (*oge
 func (ogenBackend) RegisterTable(_ context.Context, body *ogen.Identifier) (*ogen.Identifier, error) {
 	return body, nil
 }
+
+func (ogenBackend) SetOwner(_ context.Context, body *ogen.Owner) (*ogen.Owner, error) {
+	return body, nil
+}
+
+func (ogenBackend) DropTable(context.Context, ogen.DropTableParams) error { return nil }
 
 func (ogenBackend) CreateTable(_ context.Context, body *ogen.Table, _ ogen.CreateTableParams) (*ogen.Table, error) {
 	return body, nil
