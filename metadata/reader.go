@@ -106,6 +106,9 @@ func (r *Reader) LoadTable(ctx context.Context, fileLocation string) (*Table, er
 // client delete the files of a commit that may already have been applied.
 func (r *Reader) LoadTableForCommit(ctx context.Context, fileLocation string) (*Table, error) {
 	file, err := r.load(ctx, fileSlot{location: fileLocation}, false)
+	if err == nil { // a commit that changes nothing responds with this file
+		runtime.WroteMetadata(ctx, fileLocation, file.table.text)
+	}
 	return file.table, err
 }
 

@@ -162,8 +162,8 @@ func IsFinal(status int) bool {
 
 // RecordNoRoute tells the guard that the router has no route for r's operation yet, as during a
 // rollout. The guard then doesn't store the 4xx, so a retry can run on a node that has the route. Call
-// it in your router's not-found handler, and never after a change. The defaults of Gin, of Echo
-// behind its adapter, and of a directly wrapped http.ServeMux need no call.
+// it in your router's not-found handler, and never after a change. The defaults of Echo behind
+// its adapter, and of a directly wrapped Gin or http.ServeMux, need no call.
 func RecordNoRoute(r *http.Request) {
 	a, _ := r.Context().Value(attemptKey{}).(*attempt)
 	// A handler's in-process request to another path shares its context.

@@ -25,7 +25,7 @@ func (op *Operation) sentKeys(header http.Header) []string {
 	}
 	key := withoutRepeats(joined, ", ")
 	// Gateways may omit the space, but so does a short list such as 7,7.
-	compact := strings.ReplaceAll(key, ", ", ",")
+	compact := listSeparator.ReplaceAllString(key, ",")
 	if first := withoutRepeats(compact, ","); first != compact && len(first) >= secretname.MinTokenLength {
 		key = first
 	}
@@ -35,6 +35,8 @@ func (op *Operation) sentKeys(header http.Header) []string {
 	}
 	return []string{key}
 }
+
+var listSeparator = regexp.MustCompile(`\s*,\s*`)
 
 // withoutRepeats returns the shortest text that yields list when it is repeated with separator.
 func withoutRepeats(list, separator string) string {

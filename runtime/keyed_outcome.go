@@ -157,18 +157,22 @@ func (k *keyedRequest) redact(response *storedResponse) (omit bool) {
 }
 
 // settingsKeys returns the keys for outcome.HideSettings. They depend on the user or the credentials, so
-// that anyone else gets the settings of their own load. Without loads, only the first caller gets any data.
+// that anyone else gets the settings of their own load.
 func (k *keyedRequest) settingsKeys() outcome.SettingsKeys {
-	credentials := identity.WithoutTrackers(k.caller.Credentials())
+	tokens := k.caller.Tokens()
+	credentials := slices.Concat(identity.WithoutTrackers(k.caller.Credentials()), tokens)
 	owner := credentials
-	if !k.state.position.CanSend || k.proofRequest("").IsSignedIn() { // the binding has the principal
+	// The binding has the principal, and without loads, only the first caller gets any data.
+	isOnlyCaller := k.proofRequest("").IsSignedIn() || k.g.cfg.SingleUser || !k.state.position.CanSend
+	if isOnlyCaller {
 		owner = nil
 	}
 	return outcome.SettingsKeys{
 		Own:        k.secret().Sum("settings", owner...),
 		Spare:      binding.Secret{Key: k.key.Claim.Key}.Sum("settings", credentials...),
 		NeedsSpare: bytes.Equal(k.g.cfg.SealKey, processSealKey),
-		Tokens:     k.caller.Tokens(),
+		IsShared:   !isOnlyCaller && len(credentials) == 0,
+		Tokens:     tokens,
 	}
 }
 

@@ -287,3 +287,26 @@ func TestPlanIsNeverReplayedWithoutItsFiles(t *testing.T) {
 		server.send(r).want(200, body)
 	})
 }
+
+// Ann's and Bob's requests differ only in one header. Ann may write, and Bob only read.
+func TestOtherCallerNeverGetsStorageKey(t *testing.T) {
+	t.Parallel()
+	const key = "fK3v9Qp2mXw8RtY4Bc7HsD"
+	for _, path := range []string{"/v1/namespaces/n/tables", tablePath} {
+		for _, header := range []string{"Authorization", "X-Sid", "X-Ticket"} {
+			for _, field := range []string{"config", "storage-config", "Config"} {
+				anns, bobs := `"`+field+`":{"sk":"`+key+`"},`+tableFields, `"`+field+`":{"sk":"bob.s"},`+tableFields
+				server := serveAndLoad(t, anns, bobs, "", func(*runtime.Config) {})
+				r := request{path: path, key: newKey(), header: http.Header{header: {"5f1c09d27be84a36a1f0"}}}
+				server.send(r)
+				if stored := server.record(r.key).Outcome; strings.Contains(fmt.Sprint(stored.Header, string(stored.Payload)), key) {
+					t.Errorf("the record has %v %s, want no readable setting", stored.Header, stored.Payload)
+				}
+				r.header = http.Header{header: {"90be37c1d4a2485f8c6e"}}
+				if got := server.send(r); got.Code != 200 || strings.Contains(got.Body.String(), key) || !strings.Contains(got.Body.String(), "bob.s") {
+					t.Errorf("%s, %s: Bob got %d %s, want the %s of his own load", path, header, got.Code, got.Body, field)
+				}
+			}
+		}
+	}
+}

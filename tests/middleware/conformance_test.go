@@ -23,7 +23,8 @@ import (
 func TestConformance(t *testing.T) {
 	testkit.SkipIfShort(t, "runs the whole conformance suite")
 	t.Parallel()
-	guard, handler := newGuard(t, runtime.Config{}), newPlainServer()
+	// This catalog has no metadata files, so its records must hold the suite's large table.
+	guard, handler := newGuard(t, runtime.Config{MaxStoredMetadata: 4 << 20}), newPlainServer()
 	handler = runtime.Middleware(guard, catalog.Operations)(handler)
 	listener := httptest.NewServer(handler)
 	defer listener.Close()

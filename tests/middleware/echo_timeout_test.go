@@ -259,6 +259,13 @@ func TestTimeoutInEchoAroundProtectedOne(t *testing.T) {
 	if got := send(front, "POST /v1/namespaces", newKey()); got.Code != 500 || !strings.Contains(got.Body.String(), "ContextTimeout") {
 		t.Errorf("got %d %s, want a refusal that names the remedy", got.Code, got.Body)
 	}
+	plain := echo4.New()
+	plain.POST(op.Path, func(c echo4.Context) error { return c.String(200, "{}") })
+	other := echo4.New()
+	other.Any("/*", echo4.WrapHandler(runtime.Protect(plain, guardOn(t, newRecords(t), runtime.Config{}))), echo4.WrapMiddleware(timeout))
+	if got := send(other, "POST /v1/namespaces", newKey()); got.Code != 500 || !strings.Contains(got.Body.String(), "ContextTimeout") {
+		t.Errorf("with only Protect, got %d %s, want a refusal that names the remedy", got.Code, got.Body)
+	}
 	wantResponse(t, send(timeout(inner), "POST /v1/namespaces", newKey()), 200, "{}", false)
 	wantResponse(t, send(runtime.Protect(front, guard, op), "POST /v1/namespaces", newKey()), 200, "{}", false)
 	wantResponse(t, send(timeout(runtime.Protect(front, guard, op)), "POST /v1/namespaces", newKey()), 200, "{}", false)

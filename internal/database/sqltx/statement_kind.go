@@ -15,7 +15,7 @@ var (
 	otherWrites   = []string{"CALL", "DO", "COPY", "TRUNCATE", "CREATE", "ALTER", "DROP"}
 
 	// writeInWith matches a write in or after a common table expression, but not FOR UPDATE.
-	writeInWith = regexp.MustCompile(`(?i)[()]\s*(INSERT|UPDATE|DELETE|MERGE)\s`)
+	writeInWith = regexp.MustCompile(`(?i)[()]\s*(INSERT|UPDATE|DELETE|MERGE|REPLACE\s+INTO)\s`)
 )
 
 // isWrite reports whether a statement can change data. It misses a SELECT that calls a function

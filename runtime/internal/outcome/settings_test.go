@@ -18,6 +18,8 @@ func TestSpareKeyOpensSettingsUnlessItIsTooWeak(t *testing.T) {
 		"long token":                {body: random, token: "5f1c09d27be84a36a1f0", opens: true},
 		"no token":                  {body: plain, opens: true},
 		"no token, random setting":  {body: random},
+		"no token, random endpoint": {body: `{"config":{"s3.endpoint":"https://warehouse-prod-eu1.example.com"}}`, opens: true},
+		"no token, random label":    {body: `{"labels":["fK3v9Qp2mXw8RtY4Bc7HsD"]}`, opens: true},
 		"a SealKey that is changed": {body: plain, token: "5f1c09d27be84a36a1f0", hasSealKey: true},
 	} {
 		keys := outcome.SettingsKeys{Own: store.Hash{1}, Spare: store.Hash{2}, NeedsSpare: !test.hasSealKey, Tokens: []string{test.token}}

@@ -49,10 +49,8 @@ const restrictionsField = "read-restrictions"
 var (
 	// callerFields are the fields of a load that depend on who is asking.
 	callerFields = []string{restrictionsField, "labels"}
-	// configFields depend on the caller too, and may hold storage credentials under any name.
-	configFields = []string{"config", "remote-signing-config"}
 	// loadedFields are the response fields that loadTable and loadView also return.
-	loadedFields = slices.Concat([]string{"metadata", "metadata-location", "storage-credentials"}, configFields, callerFields)
+	loadedFields = append([]string{"metadata", "metadata-location", "config", "storage-credentials", "remote-signing-config"}, callerFields...)
 )
 
 // returnedCallerFields returns the callerFields that the operation's response may have. Some

@@ -28,16 +28,23 @@ func IsRouter(h http.Handler) bool {
 	if _, isMux := h.(*http.ServeMux); isMux {
 		return true
 	}
-	t := reflect.TypeOf(h)
-	if t == nil || t.Kind() != reflect.Pointer {
-		return false
-	}
-	switch t = t.Elem(); t.PkgPath() + "." + t.Name() {
-	case "github.com/go-chi/chi/v5.Mux", "github.com/gin-gonic/gin.Engine", "github.com/gorilla/mux.Router",
+	switch typeName(h) {
+	case "github.com/go-chi/chi/v5.Mux", ginEngine, "github.com/gorilla/mux.Router",
 		"github.com/labstack/echo/v4.Echo", "github.com/labstack/echo/v5.Echo":
 		return true
 	}
 	return false
+}
+
+const ginEngine = "github.com/gin-gonic/gin.Engine"
+
+// typeName returns the qualified name of the type that h points to, or "".
+func typeName(h http.Handler) string {
+	t := reflect.TypeOf(h)
+	if t == nil || t.Kind() != reflect.Pointer {
+		return ""
+	}
+	return t.Elem().PkgPath() + "." + t.Elem().Name()
 }
 
 // HasNoRoute reports whether h's response to r is known to come from a router that ran no handler.
@@ -47,12 +54,12 @@ func HasNoRoute(h http.Handler, r *http.Request, status int, header http.Header,
 		return false
 	}
 	if mux, isMux := h.(*http.ServeMux); isMux {
-		if _, pattern := mux.Handler(r); pattern == "" {
-			return true
-		}
+		_, pattern := mux.Handler(r)
+		return pattern == ""
 	}
 	// Only Gin's router omits the charset. Context.String and http.NotFound don't.
-	return header.Get("Content-Type") == "text/plain" && (string(body) == "404 page not found" || string(body) == "405 method not allowed")
+	isDefault := string(body) == "404 page not found" || string(body) == "405 method not allowed"
+	return typeName(h) == ginEngine && isDefault && header.Get("Content-Type") == "text/plain"
 }
 
 // Value is a named value in an Echo context.
