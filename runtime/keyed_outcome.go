@@ -54,6 +54,8 @@ type storedResponse struct {
 	isSummary bool
 	hasBody   bool // false for a summary, and for a body that can't be decoded
 	note      outcome.Note
+	// checksum is set if Body lacks its metadata, which is in a file with this checksum.
+	checksum string
 }
 
 // outcomeOf returns the outcome to store for an attempt. If the body is too large, or contains large
@@ -92,8 +94,17 @@ func (k *keyedRequest) responseToStore(a *attempt) storedResponse {
 	if err == nil && k.state.position.WrapsServer() && httpmsg.IsJSON(a.header) {
 		body = k.state.op.filter(a.status, body)
 	}
-	response.Body = body
+	parts := [][]byte{body}
+	if a.encode != nil { // DeferBodyParts has already encoded them
+		parts, err = a.encode()
+	}
 	response.hasBody = err == nil
+	if file := k.state.writtenFile(); file != nil && response.hasBody && a.succeeded && k.state.isAlwaysReadable {
+		response.Body, response.checksum = k.recovery().WithoutFile(parts, file)
+	}
+	if response.checksum == "" {
+		response.Body = httpmsg.Join(parts)
+	}
 	return response
 }
 
@@ -144,16 +155,12 @@ func (k *keyedRequest) readableOutcome(a *attempt, response storedResponse) *sto
 // redact reduces a successful response to what may be stored readable. It returns true if the record
 // has no body, so that a replay must read the metadata file or load the table.
 func (k *keyedRequest) redact(response *storedResponse) (omit bool) {
-	r, note := k.recovery(), &response.note
-	body, checksum := response.Body, ""
-	if k.state.written != nil {
-		body, checksum = r.WithoutFile(body, k.state.written.Load())
+	note := &response.note
+	response.Body, response.hasBody, omit = k.recovery().Redact(response.Body, k.settingsKeys, note)
+	if response.checksum != "" && response.hasBody {
+		note.WithoutFile, note.Checksum = string(response.Body), response.checksum
 	}
-	response.Body, response.hasBody, omit = r.Redact(body, k.settingsKeys, note)
-	if checksum != "" && response.hasBody {
-		note.WithoutFile, note.Checksum = string(response.Body), checksum
-	}
-	return omit || checksum != ""
+	return omit || response.checksum != ""
 }
 
 // settingsKeys returns the keys for outcome.HideSettings. They depend on the user or the credentials, so

@@ -30,11 +30,14 @@ func TestReplayFromMetadataFile(t *testing.T) {
 		response            string // the default is generated
 		errRead             error
 		isRenamed           bool
+		isInParts           bool // the handler responds like generated code
 		user, agent         string
 		status              int
 		want                string // if empty, the first response
 	}{
 		"renamed":                    {written: large, isRenamed: true, status: 200},
+		"in parts":                   {written: large, isInParts: true, isRenamed: true, status: 200},
+		"in parts, edited":           {written: medium, sent: other, isInParts: true, errRead: errOutage, isRenamed: true, status: 200},
 		"other fields and spacing":   {written: large, response: handwritten, isRenamed: true, status: 200},
 		"settings, for a new token":  {written: medium, response: handwritten, user: "bob", status: 200, want: current},
 		"another location":           {written: medium, response: strings.Replace(generated, "w/1", "w/2", 1), errRead: errOutage, isRenamed: true, status: 200},
@@ -65,6 +68,15 @@ func TestReplayFromMetadataFile(t *testing.T) {
 					switch {
 					case r.Method == http.MethodPost:
 						runtime.WroteMetadata(r.Context(), "s3://w/1", []byte(test.written))
+						before, after, _ := strings.Cut(generated, "METADATA")
+						encode := func() ([][]byte, error) {
+							return [][]byte{[]byte(before), []byte(cmp.Or(test.sent, test.written)), []byte(after)}, nil
+						}
+						if test.isInParts && runtime.DeferBodyParts(w, r, encode) {
+							return respondWith(200, "")(w, r)
+						} else if test.isInParts {
+							t.Error("DeferBodyParts = false for a large metadata file, want true")
+						}
 						return respondWith(200, first)(w, r)
 					case test.isRenamed && r.URL.Path == tablePath:
 						return respondWith(404, `{"error":{"type":"NoSuchTableException"}}`)(w, r)
@@ -77,7 +89,9 @@ func TestReplayFromMetadataFile(t *testing.T) {
 				sendAs := func(user string) *response {
 					return server.send(request{path: tablePath, key: key, header: http.Header{"Authorization": {"Bearer " + user}, "User-Agent": {test.agent}}})
 				}
-				sendAs("ann")
+				if sendAs("ann").Body.String() != first {
+					t.Error("the first response differs from the handler's")
+				}
 				if stored := server.record(key).Outcome; strings.Contains(fmt.Sprint(stored.Header), "ann.s") {
 					t.Errorf("the record has %v, want no readable setting", stored.Header)
 				}

@@ -31,6 +31,14 @@ func SplitObject(text []byte) Object { return jsonread.SplitObject[[]byte](jsonr
 // Text encodes the object as JSON.
 func (o Object) Text() []byte { return jsonread.JoinObject(o) }
 
+// Join returns the body that consists of parts, without copying a single one.
+func Join(parts [][]byte) []byte {
+	if len(parts) == 1 {
+		return parts[0]
+	}
+	return bytes.Join(parts, nil)
+}
+
 // SwapFields returns a JSON object with the given values in place of those that it has, and the old
 // values that differed. It skips null fields and keeps all other bytes, so that a second swap restores
 // text. known may hold one of the object's values, a large object, which then isn't parsed again.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io/fs"
+	"slices"
 	"strconv"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
@@ -29,19 +30,30 @@ type MetadataFile struct {
 	Metadata []byte
 }
 
-// WithoutFile returns a commit's response with only the table's UUID as its metadata, and the checksum
-// of what it left out. It returns body and no checksum unless that metadata is file, which may be nil,
-// and is large. It parses none of the metadata after the UUID.
-func (r *Recovery) WithoutFile(body []byte, file *MetadataFile) (rest []byte, checksum string) {
-	if file == nil || len(file.Metadata) <= maxCopiedFile || r.Rule == nil || r.Rule.Effect != iceberg.Commit {
-		return body, ""
+// IsLarge reports whether a record should refer to f instead of copying it. f may be nil.
+func (f *MetadataFile) IsLarge() bool { return f != nil && len(f.Metadata) > maxCopiedFile }
+
+// WithoutFile returns the response to a commit, given in parts, with only the table's UUID as its
+// metadata, and the checksum of what it left out. It returns nothing unless that metadata is file and is
+// large. It parses none of the metadata after the UUID.
+func (r *Recovery) WithoutFile(parts [][]byte, file *MetadataFile) (rest []byte, checksum string) {
+	if !file.IsLarge() || r.Rule == nil || r.Rule.Effect != iceberg.Commit {
+		return nil, ""
 	}
 	metadata := bytes.TrimSpace(file.Metadata)
 	uuid := r.uuidOf(httpmsg.Object{"metadata": metadata})
 	stub, _ := jsoncodec.Marshal(map[string]string{"table-uuid": uuid}) // strings can't fail
-	rest, sent := httpmsg.SwapFields(body, httpmsg.Object{"metadata": stub}, metadata)
-	if !bytes.Equal(sent["metadata"], metadata) || locationIn(rest) != file.Location || !r.canLoad(httpmsg.SplitObject(rest), uuid) {
-		return body, ""
+	if i := slices.IndexFunc(parts, func(part []byte) bool { return bytes.Equal(part, metadata) }); i >= 0 {
+		rest = bytes.Join(slices.Concat(parts[:i], [][]byte{stub}, parts[i+1:]), nil)
+	} else {
+		var sent httpmsg.Object
+		if rest, sent = httpmsg.SwapFields(httpmsg.Join(parts), httpmsg.Object{"metadata": stub}, metadata); !bytes.Equal(sent["metadata"], metadata) {
+			return nil, ""
+		}
+	}
+	response := httpmsg.SplitObject(rest)
+	if !bytes.Equal(response["metadata"], stub) || locationIn(rest) != file.Location || !r.canLoad(response, uuid) {
+		return nil, ""
 	}
 	return rest, checksumOf(metadata)
 }
