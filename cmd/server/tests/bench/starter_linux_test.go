@@ -14,8 +14,6 @@ import (
 )
 
 // BenchmarkStarter compares the CPU time of the starter server and cmd/server at 5,000 snapshots.
-// On two cores of a virtual AMD EPYC and without gzip, the starter takes 35 ms for a keyed append and
-// 1.9 ms for a load.
 //
 //	go test -run '^$' -bench Starter -benchtime 5x ./cmd/server/tests/bench
 func BenchmarkStarter(b *testing.B) {
