@@ -185,6 +185,23 @@ func TestRegistrationCancelsDelayedDeletions(t *testing.T) {
 	})
 }
 
+// The table may be registered much later, or in another catalog.
+func TestDelayedDeletionSparesRestoredTable(t *testing.T) {
+	t.Parallel()
+	c := newTenants(t, "sqlite").withoutCredentials().keepingFiles()
+	_, _, data := c.withAppends(testtable.Appends{Count: 1})
+	logged, _ := c.commitWithKey(pad(40_000))
+	file, _ := c.commitWithKey(pad(40_000))
+	c.drop("owner", "/owner/tables/t?purgeRequested=true")
+	c.runDueDeletions()
+	c.expectExisting(0, data...)
+	for _, location := range data {
+		c.put(location)
+	}
+	c.after(recordLifetime).finishPurges()
+	c.expectExisting(2, logged, file)
+}
+
 // A kept file doesn't make a table without its data registrable.
 func TestKeptFileOfPurgedTableIsNotRegistered(t *testing.T) {
 	t.Parallel()

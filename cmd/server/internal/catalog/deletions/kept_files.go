@@ -2,11 +2,14 @@ package deletions
 
 import (
 	"context"
+	"encoding/json"
 	"regexp"
 	"time"
 
 	"github.com/onceberg/onceberg/cmd/server/internal/catalog/database"
+	"github.com/onceberg/onceberg/internal/metadata/fault"
 	"github.com/onceberg/onceberg/internal/metadata/tables"
+	"github.com/onceberg/onceberg/internal/metadata/work"
 )
 
 // The record of a commit to a large table has no copy of the metadata, so its replay reads the
@@ -76,4 +79,28 @@ func (q *Queue) deleteOrSchedule(ctx context.Context, t *tables.Table, locations
 	recording, cancel := recordContext()
 	defer cancel()
 	return q.config.DB.Write(recording, func(tx *database.Tx) error { return q.ScheduleOldFiles(recording, tx, t, later) })
+}
+
+// isRestored reports whether d was delayed, and its file's last snapshot has a manifest list. A purge
+// deletes that at once, so someone has restored the table since, and needs its metadata files too.
+func (q *Queue) isRestored(ctx context.Context, d *database.Deletion) (bool, error) {
+	if lifetime := q.config.RecordLifetime; !IsMarked(d.Location) && (lifetime == 0 || q.ageOf(d) < lifetime) {
+		return false, nil
+	}
+	text, release, err := work.Hold(ctx, func(ctx context.Context) ([]byte, error) { return q.config.Files.ReadStored(ctx, d.Location) })
+	defer release()
+	var table struct {
+		Snapshots []struct {
+			ManifestList string `json:"manifest-list"`
+		}
+	}
+	if err == nil && json.Unmarshal(text, &table) == nil && len(table.Snapshots) > 0 {
+		if _, err = q.config.Files.Stat(ctx, table.Snapshots[len(table.Snapshots)-1].ManifestList); err == nil {
+			return true, nil
+		}
+	}
+	if fault.Is(err, fault.Unavailable) {
+		return false, err
+	}
+	return false, ctx.Err()
 }

@@ -67,7 +67,7 @@ func (q *Queue) attemptFiles(ctx context.Context, batch []*database.Deletion) (f
 }
 
 // deleteOldFiles deletes the files in batch and returns the result for each. It keeps a file that a
-// table or view was registered with after the deletion was scheduled.
+// table or view was registered with after the deletion was scheduled, and those of a restored table.
 func (q *Queue) deleteOldFiles(ctx context.Context, batch []*database.Deletion) (failures []error, _ error) {
 	stop := q.keepLeased(batch...)
 	defer stop()
@@ -88,17 +88,21 @@ func (q *Queue) deleteOldFiles(ctx context.Context, batch []*database.Deletion) 
 	if err != nil {
 		return nil, err
 	}
-	isCurrent := map[string]bool{}
+	isCurrent, hasEntry := map[string]bool{}, map[string]bool{}
 	for _, e := range entries {
 		if file, err := q.config.Files.Resolve(e.MetadataLocation); err == nil {
-			isCurrent[file] = true
+			isCurrent[file], hasEntry[files.ParentFolder(file)] = true, true
 		}
 	}
 
 	var running errgroup.Group
 	running.SetLimit(concurrentFiles)
 	for i, d := range batch {
-		if failures[i] == nil && !isCurrent[resolved[i]] {
+		isKept := isCurrent[resolved[i]]
+		if failures[i] == nil && !hasEntry[files.ParentFolder(resolved[i])] {
+			isKept, failures[i] = q.isRestored(ctx, d)
+		}
+		if failures[i] == nil && !isKept {
 			running.Go(func() error {
 				failures[i] = q.config.Files.Delete(ctx, d.Location)
 				return nil

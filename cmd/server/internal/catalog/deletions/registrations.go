@@ -126,8 +126,8 @@ func (q *Queue) entriesOfSameTable(ctx context.Context, r *database.Reader, file
 // pattern.
 var unsafeInLike = regexp.MustCompile(`[^\w.-]+`)
 
-// maxLoggedFiles bounds the query for a metadata log, which has 100 entries by default.
-const maxLoggedFiles = 1000
+// filesPerQuery bounds each query for a metadata log, which has 100 entries by default.
+const filesPerQuery = 1000
 
 // deletionsOfFiles returns the purges in a table's directories, any deletions of its metadata file,
 // and the delayed deletions of the files in its metadata log.
@@ -144,13 +144,16 @@ func (q *Queue) deletionsOfFiles(ctx context.Context, r *database.Reader, file e
 		logged, _ = t.PreviousLocations() // a corrupt log counts as empty
 	}
 	logged = slices.DeleteFunc(logged, func(location string) bool { return !uniqueName.MatchString(location) })
-	logged = append(logged[:min(len(logged), maxLoggedFiles)], file.MetadataLocation) // IN needs a value
-	err = r.Conn().NewSelect().
-		TableExpr("iceberg_deletions AS d").ColumnExpr(deletionColumns).Where(isOldFile).
-		Where("location LIKE ? OR attempts = 0 AND due_at > ? AND location IN (?)", sameName, q.config.Now().UnixMilli(), bun.List(logged)).
-		Scan(ctx, &ofFile)
-	if err != nil {
-		return nil, fmt.Errorf("read scheduled deletions: %w: %w", database.ErrUnreachable, err)
+	for locations := range slices.Chunk(append(logged, file.MetadataLocation), filesPerQuery) {
+		var found []pendingDeletion
+		err = r.Conn().NewSelect().
+			TableExpr("iceberg_deletions AS d").ColumnExpr(deletionColumns).Where(isOldFile).
+			Where("location LIKE ? OR attempts = 0 AND due_at > ? AND location IN (?)", sameName, q.config.Now().UnixMilli(), bun.List(locations)).
+			Scan(ctx, &found)
+		if err != nil {
+			return nil, fmt.Errorf("read scheduled deletions: %w: %w", database.ErrUnreachable, err)
+		}
+		ofFile = append(ofFile, found...) // duplicates are harmless
 	}
 	ofFile = slices.DeleteFunc(ofFile, func(d pendingDeletion) bool {
 		other, err := q.config.Files.Resolve(d.Location)
