@@ -89,15 +89,7 @@ func (k *keyedRequest) responseToStore(a *attempt) storedResponse {
 		return response
 	}
 
-	body, err := httpmsg.Decode(a.header, k.w.Header(), a.body.Bytes(), httpmsg.MaxBody)
-	// Generated handlers have already filtered their response.
-	if err == nil && k.state.position.WrapsServer() && httpmsg.IsJSON(a.header) {
-		body = k.state.op.filter(a.status, body)
-	}
-	parts := [][]byte{body}
-	if a.encode != nil { // DeferBodyParts has already encoded them
-		parts, err = a.encode()
-	}
+	parts, err := k.bodyParts(a)
 	response.hasBody = err == nil
 	if file := k.state.writtenFile(); file != nil && response.hasBody && a.succeeded && k.state.isAlwaysReadable {
 		response.Body, response.checksum = k.recovery().WithoutFile(parts, file)
@@ -106,6 +98,19 @@ func (k *keyedRequest) responseToStore(a *attempt) storedResponse {
 		response.Body = httpmsg.Join(parts)
 	}
 	return response
+}
+
+// bodyParts returns the decompressed body that the client gets.
+func (k *keyedRequest) bodyParts(a *attempt) ([][]byte, error) {
+	if a.encode != nil { // DeferBodyParts has already encoded them
+		return a.encode()
+	}
+	body, err := httpmsg.Decode(a.header, k.w.Header(), a.body.Bytes(), httpmsg.MaxBody)
+	// Generated handlers have already filtered their response.
+	if err == nil && k.state.position.WrapsServer() && httpmsg.IsJSON(a.header) {
+		body = k.state.op.filter(a.status, body)
+	}
+	return [][]byte{body}, err
 }
 
 // needsSeal chooses between the two forms. If a replay can load an addition's secrets, it lists
