@@ -34,7 +34,8 @@ func openServer(ctx context.Context, dsn string, folders ...string) (s *server, 
 	// The handlers rely on transactional mode, in which each mutation runs in a transaction that
 	// also stores its response for retries.
 	config := runtime.Config{Mode: runtime.ModeTransactional}
-	config.ReadMetadata = s.files.ReadMetadata // so that a large table's commit stores only its file's location
+	// A large table's commit stores only its file's location. main may still replace s.files with a bucket.
+	config.ReadMetadata = func(ctx context.Context, file string) ([]byte, error) { return s.files.ReadMetadata(ctx, file) }
 	s.pools, s.guard, err = openPools(ctx, file, dsn, config)
 	if err != nil {
 		return nil, err
