@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"github.com/onceberg/onceberg/store"
@@ -17,6 +18,8 @@ type brokenStore struct {
 	reserve  func(ctx context.Context, r *reference, claim store.Claim) (store.Reservation, error)
 	load     func(ctx context.Context, r *reference, key string) (*store.Record, error)
 	finalize func(ctx context.Context, r *reference, key string, token store.Token, outcome store.Outcome, retain time.Duration) error
+	release  func(ctx context.Context, r *reference, key string, token store.Token) error
+	renew    func(ctx context.Context, r *reference, key string, token store.Token, lease time.Duration) error
 	purge    func(ctx context.Context, r *reference, limit int) (int, error)
 	transact func(ctx context.Context, r *reference, claim store.Claim, mutation store.Mutation) (*store.Record, error)
 }
@@ -42,6 +45,20 @@ func (s *brokenStore) Finalize(ctx context.Context, key string, token store.Toke
 	return s.reference.Finalize(ctx, key, token, outcome, retain)
 }
 
+func (s *brokenStore) Release(ctx context.Context, key string, token store.Token) error {
+	if s.release != nil {
+		return s.release(ctx, s.reference, key, token)
+	}
+	return s.reference.Release(ctx, key, token)
+}
+
+func (s *brokenStore) Renew(ctx context.Context, key string, token store.Token, lease time.Duration) error {
+	if s.renew != nil {
+		return s.renew(ctx, s.reference, key, token, lease)
+	}
+	return s.reference.Renew(ctx, key, token, lease)
+}
+
 func (s *brokenStore) PurgeExpired(ctx context.Context, limit int) (int, error) {
 	if s.purge != nil {
 		return s.purge(ctx, s.reference, limit)
@@ -55,6 +72,24 @@ func (s *brokenStore) Transact(ctx context.Context, claim store.Claim, mutation 
 	}
 	return s.reference.Transact(ctx, claim, mutation)
 }
+
+// roundTrip is the time between a broken store's check and its write.
+const roundTrip = time.Millisecond
+
+// checkThenWrite checks the token, and later calls write with the token that then holds the key.
+func checkThenWrite(ctx context.Context, r *reference, key string, token store.Token, write func(store.Token) error) error {
+	if record, err := r.Load(ctx, key); err != nil || record.Token != token {
+		return store.ErrLeaseLost
+	}
+	time.Sleep(roundTrip)
+	if record, err := r.Load(ctx, key); err == nil {
+		token = record.Token
+	}
+	return write(token)
+}
+
+// lastKey is the key that was last reserved in the store whose PurgeExpired isn't atomic.
+var lastKey atomic.Value
 
 // brokenStores maps the name of a test to a store that must fail it.
 var brokenStores = map[string]brokenStore{
@@ -89,6 +124,39 @@ var brokenStores = map[string]brokenStore{
 				token = record.Token
 			}
 			return r.Finalize(ctx, key, token, outcome, retain)
+		},
+	},
+	// The next four check a record and write it in separate steps.
+	"Atomic/Finalize_races_with_a_takeover": {
+		finalize: func(ctx context.Context, r *reference, key string, token store.Token, outcome store.Outcome, retain time.Duration) error {
+			return checkThenWrite(ctx, r, key, token, func(token store.Token) error { return r.Finalize(ctx, key, token, outcome, retain) })
+		},
+	},
+	"Atomic/Release_races_with_a_takeover": {
+		release: func(ctx context.Context, r *reference, key string, token store.Token) error {
+			return checkThenWrite(ctx, r, key, token, func(token store.Token) error { return r.Release(ctx, key, token) })
+		},
+	},
+	"Atomic/Renew_races_with_a_takeover": {
+		renew: func(ctx context.Context, r *reference, key string, token store.Token, lease time.Duration) error {
+			return checkThenWrite(ctx, r, key, token, func(token store.Token) error { return r.Renew(ctx, key, token, lease) })
+		},
+	},
+	"Atomic/PurgeExpired_races_with_a_new_reservation": {
+		reserve: func(ctx context.Context, r *reference, claim store.Claim) (store.Reservation, error) {
+			lastKey.Store(claim.Key)
+			return r.Reserve(ctx, claim)
+		},
+		purge: func(ctx context.Context, r *reference, limit int) (int, error) {
+			key := lastKey.Load().(string)
+			if _, err := r.Load(ctx, key); err == nil {
+				return 0, nil
+			}
+			time.Sleep(roundTrip)
+			if record, err := r.Load(ctx, key); err == nil {
+				return 1, r.Release(ctx, key, record.Token)
+			}
+			return r.PurgeExpired(ctx, limit)
 		},
 	},
 	// The error for an absent record is wrong.

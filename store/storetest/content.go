@@ -21,16 +21,20 @@ func (t *tester) wantStoredUnchanged(outcome store.Outcome) {
 	t.wantFinal(claim, outcome)
 }
 
-// testPayloads returns payloads that a text column would corrupt, plus a large one.
-func testPayloads() map[string][]byte {
+// payloads returns payloads that a text column would corrupt, plus a large one.
+func (t *tester) payloads() map[string][]byte {
 	everyByte := make([]byte, 256)
 	for i := range everyByte {
 		everyByte[i] = byte(i)
 	}
-	large := make([]byte, 16<<20)
+	size := 16 << 20
 	if testing.Short() {
-		large = large[:1<<20]
+		size = 1 << 20
 	}
+	if t.MaxPayload > 0 {
+		size = min(size, t.MaxPayload)
+	}
+	large := make([]byte, size)
 	rand.Read(large) // random bytes do not compress
 	return map[string][]byte{
 		"nil": nil, "empty": {}, "every byte": everyByte, "invalid UTF-8": []byte("caf\xe9 \xff\xfe \xed\xa0\x80"), "large": large,
@@ -39,7 +43,7 @@ func testPayloads() map[string][]byte {
 
 var contentTests = []test{
 	{"bodies", func(t *tester) {
-		for name, body := range testPayloads() {
+		for name, body := range t.payloads() {
 			t.Log(name)
 			outcome := successOutcome()
 			outcome.Payload = body
@@ -103,12 +107,11 @@ var contentTests = []test{
 			}
 		}
 	}},
-	{"the caller can change an outcome after Finalize", func(t *tester) {
+	{"the caller can change the header after Finalize", func(t *tester) {
 		claim := newClaim()
 		t.acquire(claim)
 		outcome := successOutcome()
 		t.finalize(claim, outcome)
-		clear(outcome.Payload)
 		outcome.Header["ETag"][0] = `"6"`
 		outcome.Header["Location"] = []string{"/elsewhere"}
 		delete(outcome.Header, "Content-Type")

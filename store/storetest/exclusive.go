@@ -3,6 +3,7 @@ package storetest
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/onceberg/onceberg/store"
 )
@@ -11,6 +12,17 @@ import (
 func (t *tester) forbiddenMutation(context.Context) (store.Outcome, store.Decision, error) {
 	t.Error("the mutation ran although a record holds the key")
 	return store.Outcome{}, store.Abort, nil
+}
+
+// tryTakeover ends the lease of a running transaction and reserves its key for retry. A store may
+// prevent that, for example with a lock, so it ignores errors.
+func (t *tester) tryTakeover(running, retry store.Claim) store.Reservation {
+	ctx, cancel := context.WithTimeout(t.ctx, 5*time.Second)
+	defer cancel()
+	_ = t.Store.Renew(ctx, running.Key, running.Token, 0)
+	t.advance(0)
+	got, _ := t.Store.Reserve(ctx, retry)
+	return got
 }
 
 var exclusiveTests = []test{
@@ -33,6 +45,23 @@ var exclusiveTests = []test{
 			return t.mutationWithRow(claim, successOutcome(), store.Commit)(ctx)
 		})
 		wantHeld(true)
+	}},
+	{"an attempt that loses its key is rolled back", func(t *tester) {
+		claim := newClaim()
+		retry := newAttempt(claim)
+		var got store.Reservation
+		record, err := t.Store.(store.Exclusive).Transact(t.ctx, claim, func(ctx context.Context) (store.Outcome, store.Decision, error) {
+			got = t.tryTakeover(claim, retry)
+			return t.mutationWithRow(claim, successOutcome(), store.Commit)(ctx)
+		})
+		if !got.Acquired {
+			return
+		}
+		if record == nil {
+			t.wantErr("Transact", err, store.ErrLeaseLost)
+		}
+		t.wantRows(claim, 0)
+		t.wantHeld(retry)
 	}},
 	{"a mutation without a key has a transaction", func(t *tester) {
 		for rows, failure := range []error{errBackend, nil} {

@@ -15,7 +15,7 @@
 // milliseconds. To expire the short ones, the tests call Instance.Advance, or wait for the real
 // clock if it is nil.
 //
-// The largest payload is 16 MiB, or 1 MiB with -short.
+// The largest payload is 16 MiB, or 1 MiB with -short, unless Instance.MaxPayload is smaller.
 //
 // Where package store leaves room for interpretation, the tests require the following:
 //
@@ -70,6 +70,10 @@ type Instance struct {
 	// able to hold 3,000 records.
 	Capacity int
 
+	// MaxPayload is the size in bytes of the largest payload that fits in a record, or zero for no
+	// limit. Keep the guard's Config.MaxStoredBody below it.
+	MaxPayload int
+
 	// Counter is required by RunTransactional.
 	Counter Counter
 }
@@ -96,6 +100,7 @@ func Run(t *testing.T, factory Factory) {
 	runAll(t, factory, "Lease", leaseTests)
 	runAll(t, factory, "LostAttempt", lostAttemptTests)
 	runAll(t, factory, "Token", tokenTests)
+	runAll(t, factory, "Atomic", atomicTests)
 	runAll(t, factory, "Expiry", expiryTests)
 	runAll(t, factory, "Purge", purgeTests)
 	runAll(t, factory, "Content", contentTests)

@@ -46,7 +46,7 @@ func (t *tester) wantRows(claim store.Claim, want int) {
 
 var transactTests = []test{
 	{"Commit keeps the writes and the outcome", func(t *tester) {
-		for _, body := range testPayloads() {
+		for _, body := range t.payloads() {
 			claim := newClaim()
 			claim.Retain = 2 * long
 			outcome := successOutcome()
