@@ -139,6 +139,9 @@ type Target struct {
 	ParentNamespace string
 	// Token is a bearer token. Optional.
 	Token string
+	// NewToken is another token for the same principal, valid at the same time as Token. The
+	// new-token case retries with it. By default, that case requests one with OAuth, or is skipped.
+	NewToken string
 	// SecondToken is a token for another principal with the same permissions. Without it, the
 	// other-principal case is skipped.
 	SecondToken string
@@ -198,6 +201,19 @@ func (t Target) validate() error {
 		return errors.New("the second token must belong to another principal")
 	case t.OAuth != nil && t.SecondOAuth != nil && cmp.Or(t.SecondOAuth.ClientID, t.SecondOAuth.ClientSecret) == cmp.Or(t.OAuth.ClientID, t.OAuth.ClientSecret):
 		return errors.New("the second credentials must belong to another principal")
+	}
+	return t.validateNewToken()
+}
+
+func (t Target) validateNewToken() error {
+	// net/http trims header values, so surrounding spaces don't make a token different.
+	switch token := strings.TrimSpace(t.NewToken); {
+	case t.NewToken == "":
+		return nil
+	case t.Token == "" && t.OAuth == nil:
+		return errors.New("--new-token needs --token or --credential")
+	case token == "", token == strings.TrimSpace(t.Token), token == strings.TrimSpace(t.SecondToken):
+		return errors.New("--new-token must be another token for the first principal, not a copy of --token or --second-token")
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -111,6 +112,37 @@ func TestEnvironment(t *testing.T) {
 	t.Setenv("CONFORM_TIMEOUT", "soon")
 	if exitCode, _, stderr := conform(t); exitCode != conformance.ExitInconclusive || !strings.Contains(stderr, "CONFORM_TIMEOUT") {
 		t.Errorf("exit code %d: %s", exitCode, stderr)
+	}
+}
+
+// A wrong new token ends the run before the first case, even if the configuration is public.
+func TestNewTokenIsChecked(t *testing.T) {
+	jwt := func(claims string) string {
+		return "e30." + base64.RawURLEncoding.EncodeToString([]byte(claims)) + ".secret"
+	}
+	first := jwt(`{"sub":"alice"}`)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		token := strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")
+		if status, ok := map[string]int{"unknown-secret": 401, "forbidden-secret": 403}[token]; ok && r.URL.Path != "/v1/config" {
+			http.Error(w, "rejected "+token, status)
+			return
+		}
+		_, _ = io.WriteString(w, `{"idempotency-key-lifetime":"PT30M"}`)
+	}))
+	defer server.Close()
+	for token, want := range map[string]string{
+		"unknown-secret":               "not with --new-token: 401",
+		"forbidden-secret":             "not with --new-token: 403",
+		"pasted-secret\n":              "not with --new-token",
+		jwt(`{"sub":"bob"}`):           `"sub" claim differs`,
+		jwt(`{"sub":"alice","iat":1}`): "",
+		"opaque-secret":                "",
+	} {
+		t.Setenv("CONFORM_NEW_TOKEN", token)
+		exitCode, stdout, stderr := conform(t, "--token", first, "--only", "server/lifetime", server.URL)
+		if (exitCode == conformance.ExitPass) != (want == "") || !strings.Contains(stderr, want) || strings.Contains(stdout+stderr, "secret") {
+			t.Errorf("%q: exit code %d, want %q and no token: %s%s", token, exitCode, want, stdout, stderr)
+		}
 	}
 }
 

@@ -48,7 +48,7 @@ func newClusterCommand(exitCode *int) *cobra.Command {
 	f.Var(durations.NewFlag(&cluster.RestartTimeout, conformance.DefaultRestartTimeout), "restart-timeout", "how long to wait for a restarted node")
 	f.Var(durations.NewFlag(&cluster.Duration, conformance.DefaultClusterDuration), "duration", "minimum time to run the concurrent clients")
 	command.Flag("duplicates").Usage = "number of concurrent clients"
-	for _, name := range []string{"second-token", "second-credential", "lifetime-wait", "pause", "parallel"} {
+	for _, name := range []string{"new-token", "second-token", "second-credential", "lifetime-wait", "pause", "parallel"} {
 		command.Flag(name).Hidden = true
 	}
 	return command

@@ -42,7 +42,7 @@ var (
 	dropped     = &event{retry: "the retry after a drop", happen: dropSubject, checkBody: checkSameObject}
 	purged      = &event{retry: "the retry after a purge", appliesTo: changesTable, happen: purgeSubject, wait: waitForPurge, checkBody: checkSameObject}
 	recreated   = &event{retry: "the retry after the object was dropped and recreated", happen: recreateSubject, checkBody: checkSameObject}
-	newToken    = &event{retry: "the retry with a new token for the same principal", require: requireCredential, happen: renewToken}
+	newToken    = &event{retry: "the retry with a new token for the same principal", require: requireNewToken, happen: renewToken}
 	timePasses  = &event{retry: "the late retry", require: requireLifetime, happen: exposeSecondRun, wait: waitForEndOfRun, testsExpiry: true}
 	otherKeys   = &event{retry: fmt.Sprintf("the retry after %d requests with other keys", manyKeys), happen: sendOtherKeys}
 	busyTable   = &event{retry: fmt.Sprintf("the retry after %d commits with other keys", manyCommits), happen: commitLater(manyCommits), testsExpiry: true}
@@ -213,12 +213,26 @@ func checkSameObject(first, retry rest.Response) error {
 	return nil
 }
 
-func requireCredential(r *caseRun) error {
-	if r.Client.Target.OAuth == nil {
-		return runner.SkipForOptions("needs --credential, to request a new token")
+func requireNewToken(r *caseRun) error {
+	isStatic := r.Client.Target.NewToken != ""
+	if !isStatic && r.Client.Target.OAuth == nil {
+		return runner.SkipForOptions("needs --new-token or --credential")
 	}
-	_, err := r.clientWithNewToken()
-	return err
+	client, err := r.clientWithNewToken()
+	if err != nil || !isStatic {
+		return err
+	}
+	// A token that has expired, or lacks the first one's permissions, says nothing about keys.
+	p, err := r.prepare()
+	if err != nil {
+		return err
+	}
+	got := r.Send(p.request, rest.SendOptions{Via: client, Note: rest.NewTokenNote})
+	if got.Refused() && r.Send(p.request, compareWithoutKey).OK() {
+		r.Decide()
+		return runner.Transientf("--new-token must be valid and belong to the first principal, but even without a key it got %v", got)
+	}
+	return nil
 }
 
 func renewToken(r *caseRun, f *firstAttempt) error {

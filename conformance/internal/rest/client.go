@@ -32,7 +32,7 @@ const (
 // Target is the server to test. conformance.Target describes the fields.
 type Target struct {
 	URL, Warehouse, Prefix, ParentNamespace string
-	Token, SecondToken                      string
+	Token, NewToken, SecondToken            string
 	OAuth, SecondOAuth                      *OAuth
 	Header                                  http.Header
 	SigV4                                   *SigV4

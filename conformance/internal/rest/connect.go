@@ -51,6 +51,9 @@ func Connect(ctx context.Context, target Target, o Limits) (*Client, error) {
 		},
 		first: newPrincipal(target.Token, target.OAuth), second: newPrincipal(target.SecondToken, target.SecondOAuth),
 	}
+	if target.NewToken != "" {
+		s.first.spare = newPrincipal(target.NewToken, nil)
+	}
 	s.Transport.DialContext, _ = ctx.Value(dialerKey{}).(dialer)
 	for deadline := time.Now().Add(o.WaitReady); ; {
 		err := s.connectOnce(ctx)
@@ -98,13 +101,29 @@ func (s *Client) connectOnce(ctx context.Context) error {
 	}
 	s.prefix = cmp.Or(s.prefix, s.Config.Property("prefix"))
 	s.selectCatalogURL(ctx)
-	if err := s.checkNamespaces(ctx); err != nil || !s.Target.HasSecondPrincipal() {
+	if err := s.checkNamespaces(ctx); err != nil {
 		return err
+	}
+	return s.checkOtherTokens(ctx)
+}
+
+// checkOtherTokens detects a wrong second or new token, which the cases could blame on the server.
+func (s *Client) checkOtherTokens(ctx context.Context) error {
+	tokens := s.first.allTokens()
+	if a, b := jwtSubject(tokens[len(tokens)-1]), jwtSubject(s.Target.NewToken); a != "" && b != "" && a != b {
+		return errors.New(`--new-token must belong to the first principal, but its "sub" claim differs`)
 	}
 	// Some servers don't authenticate the configuration request.
 	for _, r := range []Request{s.ConfigRequest(), listNamespaces} {
-		if got := s.Send(ctx, r, SendOptions{SecondPrincipal: true}); got.Status == http.StatusUnauthorized {
-			return fmt.Errorf("the server rejected the second token: %s %s: %v", r.Method, s.Path(r), got)
+		if s.Target.HasSecondPrincipal() {
+			if got := s.Send(ctx, r, SendOptions{SecondPrincipal: true}); got.Status == http.StatusUnauthorized {
+				return fmt.Errorf("the server rejected the second token: %s %s: %v", r.Method, s.Path(r), got)
+			}
+		}
+		if s.Target.NewToken != "" {
+			if got := s.withToken(s.Target.NewToken).read(ctx, r); !got.OK() && !got.IsThrottled() && s.read(ctx, r).OK() {
+				return fmt.Errorf("%s %s works with the first token, but not with --new-token: %v", r.Method, s.Path(r), got)
+			}
 		}
 	}
 	return nil

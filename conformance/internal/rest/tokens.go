@@ -26,7 +26,7 @@ type OAuth struct {
 // principal holds a principal's bearer token, and renews it if OAuth credentials are set.
 type principal struct {
 	oauth *OAuth // optional
-	// spare holds the tokens for WithNewToken. It is nil if oauth is nil.
+	// spare holds the tokens for WithNewToken. It is nil without oauth or Target.NewToken.
 	spare *principal
 	// secondRequest lets WithNewToken ask again only once if the endpoint returns the current
 	// token.
@@ -58,10 +58,13 @@ func (p *principal) allTokens() (tokens []string) {
 // ErrSingleToken means that a principal cannot have two valid tokens.
 var ErrSingleToken = errors.New("the token endpoint gives the principal only one token at a time")
 
-// WithNewToken returns a client that uses a different token for the first principal, which must
-// have OAuth credentials. s keeps its token, so other cases are unaffected. All callers share the
-// new token, because token endpoints often have low rate limits.
+// WithNewToken returns a client that uses a different token for the first principal:
+// Target.NewToken, or else one requested with Target.OAuth. s keeps its token, so other cases are
+// unaffected. All callers share the new token, because token endpoints often have low rate limits.
 func (s *Client) WithNewToken(ctx context.Context) (*Client, error) {
+	if s.Target.NewToken != "" {
+		return s.withToken(s.Target.NewToken), nil
+	}
 	spare := s.first.spare
 	current, err := s.token(ctx, s.first, "")
 	if err != nil {
@@ -86,15 +89,30 @@ func (s *Client) WithNewToken(ctx context.Context) (*Client, error) {
 		return nil, ErrSingleToken
 	}
 
-	other := *s
-	other.first = &principal{tokens: append(s.first.allTokens(), token)}
+	other := s.withToken(token)
 	// An issuer may revoke a token when it issues the next. In that case the first request below
 	// renews the old token, which in turn revokes the new one.
 	s.Send(ctx, s.ConfigRequest(), SendOptions{})
 	if other.Send(ctx, s.ConfigRequest(), SendOptions{}).LacksToken() {
 		return nil, ErrSingleToken
 	}
-	return &other, nil
+	return other, nil
+}
+
+// withToken returns a copy of s that sends token for the first principal, and never renews it.
+func (s *Client) withToken(token string) *Client {
+	other := *s
+	other.first = &principal{tokens: append(s.first.allTokens(), token)}
+	return &other
+}
+
+// jwtSubject returns a JWT's unverified "sub" claim, or "" for any other token.
+func jwtSubject(token string) string {
+	_, payload, _ := strings.Cut(token, ".")
+	payload, _, _ = strings.Cut(payload, ".")
+	claims, _ := base64.RawURLEncoding.DecodeString(payload)
+	subject, _ := AsObject(DecodeJSON(claims))["sub"].(string)
+	return subject
 }
 
 // token returns the principal's token, or "" if it has none. It requests a new one if the current
