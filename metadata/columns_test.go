@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"io/fs"
 	"strings"
+	"sync"
 	"testing"
 	"testing/fstest"
 
+	"github.com/onceberg/onceberg/internal/metadata/metadatatest"
 	"github.com/onceberg/onceberg/metadata"
 )
 
@@ -103,5 +105,77 @@ func TestColumnNumberedFromLowLastColumnID(t *testing.T) {
 	commit := commitOf(`{"action":"add-schema","schema":%s}`, structOf(id, pay(grade), bonus))
 	if next, err := commit.Apply(t.Context(), must(reader.LoadTable(t.Context(), "g"))); status(next, err) != 409 {
 		t.Errorf("after another commit: got %v, want status 409", err)
+	}
+}
+
+func TestColumnID(t *testing.T) {
+	t.Parallel()
+	long := func(id int, name string) string { return field(id, name, `"long"`) }
+	listOf := func(id int, element string) string {
+		return fmt.Sprintf(`{"type":"list","element-id":%d,"element":%s,"element-required":false}`, id, element)
+	}
+	nested := fileWithSchemas(20, structOf(
+		long(1, "id"), long(2, "ID"), long(3, "a.b"), field(4, "a", structOf(long(5, "c.d"))),
+		field(6, "points", listOf(7, structOf(long(8, "x"), long(9, "y")))), long(10, "points.y"),
+		field(11, "m", `{"type":"map","key-id":12,"key":`+structOf(long(13, "k"))+
+			`,"value-id":14,"value":`+structOf(long(15, "v"))+`,"value-required":false}`),
+		field(16, "p", structOf(field(17, "q", listOf(18, structOf(long(19, "r")))))),
+		field(20, "p.q.r", `"long"`)))
+	swapped := fileWithSchemas(3, structOf(long(1, "a"), long(2, "b"), long(3, "gone")), structOf(long(1, "b"), long(2, "a")))
+	for _, test := range []struct {
+		file string
+		ids  map[string]int
+		errs map[string]string
+	}{
+		{
+			nested,
+			map[string]int{
+				"id": 1, "ID": 2, "a.b": 3, "a": 4, "a.c.d": 5, "points.element": 7, "points.element.x": 8, "points.x": 8,
+				"points.element.y": 9, "m.key": 12, "m.key.k": 13, "m.value": 14, "m.value.v": 15, "m.v": 15, "p.q.element.r": 19,
+			},
+			map[string]string{
+				"Id": "no column", "": "no column", "x": "no column", "a.c": "no column", "m.k": "no column",
+				"points.y": `ambiguous: it matches "points.y" (ID 10) and "points.element.y" (ID 9)`, "p.q.r": "ambiguous",
+			},
+		},
+		{swapped, map[string]int{"a": 2, "b": 1}, map[string]string{"gone": "no column"}},
+		{strings.Replace(swapped, `"current-schema-id":2`, `"current-schema-id":1`, 1), map[string]int{"a": 1, "gone": 3}, nil},
+		{strings.Replace(swapped, `"current-schema-id":2`, `"current-schema-id":9`, 1), nil, map[string]string{"a": "no current schema"}},
+		{fileWithSchemas(3, structOf(long(1, "a.b"), field(2, "a", structOf(long(3, "b"))))), nil, map[string]string{"a.b": "multiple fields"}},
+		{
+			`{"format-version":1,"location":"s3://lake/t","last-updated-ms":1,"last-column-id":7,"partition-spec":[],
+			"schema":` + structOf(long(7, "only")) + `}`, map[string]int{"only": 7}, nil,
+		},
+	} {
+		table := must(readerOf([]byte(test.file)).LoadTable(t.Context(), "f"))
+		var lookups sync.WaitGroup // a Table is safe for concurrent use
+		for name, want := range test.ids {
+			lookups.Go(func() {
+				if got, err := table.ColumnID(name); got != want || err != nil {
+					t.Errorf("ColumnID(%q) = %d, %v; want %d", name, got, err, want)
+				}
+			})
+		}
+		lookups.Wait()
+		for name, want := range test.errs {
+			// The name doesn't come from the request, so the error must not be a 4xx.
+			got, err := table.ColumnID(name)
+			if status(got, err) != 0 || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), `"`+name+`"`) {
+				t.Errorf("ColumnID(%q) = %d, %v; want a plain error with the name and %q", name, got, err, want)
+			}
+		}
+	}
+}
+
+func BenchmarkColumnID(b *testing.B) {
+	for _, size := range []struct{ columns, snapshots int }{{10, 1}, {10, 6500}, {1000, 6500}} {
+		text := metadatatest.WithSnapshots("s3://lake/t", size.columns, size.snapshots)
+		table := must(readerOf(text).LoadTable(b.Context(), "f"))
+		b.Run(fmt.Sprintf("columns=%d/kB=%d", size.columns, len(text)/1000), func(b *testing.B) {
+			b.ReportAllocs()
+			for b.Loop() {
+				must(table.ColumnID("data2"))
+			}
+		})
 	}
 }

@@ -115,6 +115,20 @@ func ExampleNewReader() {
 	// 400 BadRequestException: The location is outside of the bucket
 }
 
+// A row filter refers to columns by ID. Look them up, because a new table doesn't keep the IDs in
+// its request.
+func ExampleTable_ColumnID() {
+	table := must(metadata.CreateTable([]byte(`{"name": "customers", "schema": {"type": "struct", "fields": [
+		{"id": 10, "name": "address", "required": true, "type": {"type": "struct", "fields": [
+			{"id": 11, "name": "country", "type": "string", "required": true}]}}]}}`), "s3://lake/customers"))
+	fmt.Println(must(table.ColumnID("address.country")))
+	_, err := table.ColumnID("country")
+	fmt.Println(err)
+	// Output:
+	// 2
+	// no column named "country"
+}
+
 // A catalog creates a view and then replaces it. View files are stored and loaded just like table
 // files.
 func ExampleView_Replace() {

@@ -84,5 +84,14 @@ func (t *Table) SelectSnapshots(mode string) (text json.RawMessage, etag string,
 // ETag returns the ETag for a response that includes all snapshots.
 func (t *Table) ETag() string { return t.engine.ETag(tables.AllSnapshots) }
 
+// ColumnID returns the ID of a column in the current schema, such as for a row filter. Names are
+// case-sensitive. Nested columns have dotted names, as in Iceberg: "address.city", "tags.element",
+// "prices.key" and "prices.value". The fields of a struct in a list or map value may omit that
+// level, as in "points.x" for "points.element.x". A dot within a name needs no quoting.
+//
+// It returns an error if the name is missing or ambiguous, which a schema change can cause. Fail the
+// request in that case, rather than omit the filter.
+func (t *Table) ColumnID(name string) (int, error) { return t.engine.ColumnID(name) }
+
 // Size estimates the table's memory use in bytes, for enforcing a cache limit.
 func (t *Table) Size() int { return int(t.engine.Size()) }

@@ -65,6 +65,19 @@ func (c *Column) parentID() int {
 // ColumnByName returns the column with a name such as "address.city", or nil.
 func (s *Schema) ColumnByName(name string) *Column { return s.names[name] }
 
+// ColumnID returns the ID of the named column. Unlike ColumnByName, it rejects an ambiguous name.
+func (s *Schema) ColumnID(name string) (int, error) {
+	column := s.names[name]
+	if column == nil {
+		return 0, fmt.Errorf("no column named %q", name)
+	}
+	if other := s.shadowed[name]; other != nil {
+		return 0, fmt.Errorf("column name %q is ambiguous: it matches %q (ID %d) and %q (ID %d)",
+			name, column.fullName, column.ID, other.fullName, other.ID)
+	}
+	return column.ID, nil
+}
+
 // HighestFieldID returns the highest ID of all columns, or 0.
 func (s *Schema) HighestFieldID() int {
 	highest := 0
@@ -112,8 +125,10 @@ func (s *Schema) addColumns(fields []Field, parent *Column, prefix string) error
 func (s *Schema) addShortNames(fields []Field, prefix string, inListOrMap bool) {
 	for _, field := range fields {
 		name := prefix + field.Name
-		if s.names[name] == nil {
-			s.names[name] = s.columns[field.ID]
+		if column := s.columns[field.ID]; s.names[name] == nil {
+			s.names[name] = column
+		} else if s.names[name] != column {
+			s.shadowed[name] = column
 		}
 		isStruct := field.Type.Kind == Struct
 		if inListOrMap && isStruct && field.Name != "key" {

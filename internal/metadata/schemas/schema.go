@@ -37,7 +37,9 @@ type Schema struct {
 	columns map[int]*Column
 	// names indexes the columns by full name, and by short names that omit "element" and "value"
 	// before a struct's fields.
-	names          map[string]*Column
+	names map[string]*Column
+	// shadowed holds the columns whose short name refers to another column in names.
+	shadowed       map[string]*Column
 	text           rawjson.Value
 	invalidDefault error
 }
@@ -95,7 +97,7 @@ func (d *decoder) readSchema(text rawjson.Value) (*Schema, error) {
 	case lengthOfNames(fields, 0) > maxNames:
 		return nil, invalid(fmt.Errorf("the combined length of all full column names exceeds %d bytes", maxNames))
 	}
-	s := &Schema{columns: map[int]*Column{}, names: map[string]*Column{}, text: text, invalidDefault: d.invalidDefault}
+	s := &Schema{columns: map[int]*Column{}, names: map[string]*Column{}, shadowed: map[string]*Column{}, text: text, invalidDefault: d.invalidDefault}
 	if err := s.addColumns(fields, nil, ""); err != nil {
 		return nil, invalid(err)
 	}

@@ -75,6 +75,19 @@ func (t *Table) Property(key string) string {
 	return c.StringProperty(key, "")
 }
 
+// ColumnID returns the ID of the only column in the current schema with the given name.
+func (t *Table) ColumnID(name string) (int, error) {
+	s, err := readTable(t)
+	if err != nil {
+		return 0, err
+	}
+	schema, err := s.schema()
+	if err != nil {
+		return 0, metadata.FileError(t.MetadataLocation, fmt.Errorf("find column %q: %w", name, err))
+	}
+	return schema.ColumnID(name)
+}
+
 // PreviousLocations returns the locations in the table's metadata log, newest first.
 func (t *Table) PreviousLocations() ([]string, error) {
 	c, err := t.content()
