@@ -13,6 +13,7 @@ updates:
     directories:
       - /
       - /cmd/server
+      - /examples/etcd
       - /tests/gorm
       - /tests/otelmetrics
       - /tests/routers

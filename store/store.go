@@ -1,6 +1,6 @@
 // Package store defines how the runtime stores idempotency records. It is implemented by
 // store/sqlstore and, for tests, store/memory. Other implementations must pass the tests in package
-// storetest.
+// storetest; docs/library/own-store.md explains how to write one.
 //
 // A record starts as a reservation, created by Reserve, in which an attempt holds the key with a
 // lease and a random token. Finalize stores the outcome, which is then returned to later requests
@@ -83,8 +83,13 @@ var (
 // multiple processes that share a database. When the context is done, they return promptly with an
 // error matching the context's error.
 //
-// Callers pass durations, which the store adds to its own clock or its database's, so clock skew
-// between nodes doesn't matter.
+// Each method must check and write a record in one atomic step, such as a compare-and-swap, because
+// another node may take over the key at any moment.
+//
+// Callers pass durations, which the store should add to its database's clock, so that clock skew
+// between nodes doesn't matter. If it uses the nodes' clocks instead, they must differ by less than
+// 5 seconds, and by less than a quarter of the guard's lease. A node that is further ahead takes over
+// running attempts, and one that is ahead by the key lifetime runs retries again.
 type Store interface {
 	// Reserve reserves a key for an attempt. Among concurrent callers, only the first acquires it.
 	//
@@ -163,6 +168,10 @@ type Transactional interface {
 // Exclusive is a Transactional store whose Transact reserves the key before running the mutation.
 // If a record or another attempt holds the key, Transact returns that record without running the
 // mutation. An attempt that loses the key is rolled back, and Transact returns ErrLeaseLost.
+//
+// If the context has a deadline, nobody renews that reservation, so it must last until then even if
+// Claim.Lease is shorter. A crashed transaction has changed nothing, so Transact should treat its
+// expired reservation as absent, despite Claim.NoTakeover. Otherwise the retry may get "state unknown".
 //
 // With other Transactional stores, concurrent duplicates on two nodes can both run before one is
 // rolled back, and keyless requests run without a transaction.

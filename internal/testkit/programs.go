@@ -9,7 +9,7 @@ import (
 )
 
 // packages maps programs to the packages that provide them, if their names differ.
-var packages = map[string]string{"cp": "coreutils", "mkfifo": "coreutils", "sh": "dash"}
+var packages = map[string]string{"cp": "coreutils", "etcd": "etcd-server", "mkfifo": "coreutils", "sh": "dash"}
 
 // InstallCommand returns the command that installs a Debian package or, on macOS, a Homebrew
 // formula.

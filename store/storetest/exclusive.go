@@ -16,13 +16,13 @@ func (t *tester) forbiddenMutation(context.Context) (store.Outcome, store.Decisi
 
 // tryTakeover ends the lease of a running transaction and reserves its key for retry. A store may
 // prevent that, for example with a lock, so it ignores errors.
-func (t *tester) tryTakeover(running, retry store.Claim) store.Reservation {
+func (t *tester) tryTakeover(running, retry store.Claim) bool {
 	ctx, cancel := context.WithTimeout(t.ctx, 5*time.Second)
 	defer cancel()
 	_ = t.Store.Renew(ctx, running.Key, running.Token, 0)
 	t.advance(0)
-	got, _ := t.Store.Reserve(ctx, retry)
-	return got
+	got, err := t.Store.Reserve(ctx, retry)
+	return got.Acquired && err == nil
 }
 
 var exclusiveTests = []test{
@@ -49,12 +49,12 @@ var exclusiveTests = []test{
 	{"an attempt that loses its key is rolled back", func(t *tester) {
 		claim := newClaim()
 		retry := newAttempt(claim)
-		var got store.Reservation
+		var isLost bool
 		record, err := t.Store.(store.Exclusive).Transact(t.ctx, claim, func(ctx context.Context) (store.Outcome, store.Decision, error) {
-			got = t.tryTakeover(claim, retry)
+			isLost = t.tryTakeover(claim, retry)
 			return t.mutationWithRow(claim, successOutcome(), store.Commit)(ctx)
 		})
-		if !got.Acquired {
+		if !isLost {
 			return
 		}
 		if record == nil {
