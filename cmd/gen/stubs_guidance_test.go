@@ -13,10 +13,10 @@ func TestHeavyStubsExplainTablesAndViews(t *testing.T) {
 	p := newStubsProject(t, newStubsModule(t), "--spec", icebergSpec, "--raw", "TableMetadata")
 	all := p.stubs("server", "--all")
 	commitRule := []string{
-		"requires the old metadata location", "Never insert", "repeat from", "503 after several rounds",
+		"requires the old location", "never an upsert", "repeat from", "503 after several rounds",
 		"Never return 409 directly", "docs/library/handlers.md#commits",
 	}
-	tableCommit := slices.Concat(commitRule, []string{"commit.Creates()", "namespace's row first", "table's row", "handlers.md#mysql"})
+	tableCommit := slices.Concat(commitRule, []string{"commit.Creates()", "lock the namespace first", "FOR UPDATE", "handlers.md#mysql"})
 	for file, want := range map[string][]string{
 		"create_table": {
 			"metadata.CreateTable(in.Body,", "FileLocation() is empty, the creation is staged", "plain INSERT",
@@ -24,7 +24,7 @@ func TestHeavyStubsExplainTablesAndViews(t *testing.T) {
 		},
 		"update_table":       slices.Concat(tableCommit, []string{"result.MetadataLocation = table.FileLocation()"}),
 		"commit_transaction": slices.Concat(tableCommit, []string{"metadata.Transaction", "RunInTx"}),
-		"replace_view":       append(commitRule, "Lock ", "current.Replace(ctx, in.Body)", "list ViewMetadata under"),
+		"replace_view":       append(commitRule, "FOR UPDATE", "current.Replace(ctx, in.Body)", "list ViewMetadata under"),
 		"register_table":     {"files.ParseTable("},
 		"load_table":         {"table.SelectSnapshots"},
 		"create_view":        {"metadata.CreateView("},
