@@ -47,7 +47,7 @@ type Options struct {
 	// for this long, or a retry will apply a mutation twice.
 	KeyLifetime time.Duration
 	// OnResolve, if set, is called when ResolveCommits determines a commit's outcome from the
-	// table.
+	// table. commit has the key header, if the commit was sent with one.
 	OnResolve func(commit *http.Request, applied bool)
 	// OnAttempt, if set, is called after each keyed attempt, on the goroutine sending the request.
 	OnAttempt func(Attempt)

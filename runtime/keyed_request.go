@@ -90,7 +90,7 @@ func (k *keyedRequest) serveKeyed() error {
 		return err
 	}
 	if k.binding, err = k.newBinding(key); err != nil {
-		return g.overrideRejection(r, state.op, withReason("unreadable-request", err))
+		return g.overrideRejection(r, state, withReason("unreadable-request", err))
 	}
 	claim := store.Claim{Key: key, Binding: k.binding, Lease: k.lease(), Retain: k.lifetime() + g.cfg.Grace, NoTakeover: true}
 	k.key = g.keys.New(claim, requestLog{g.cfg.Logger, state})
@@ -138,7 +138,7 @@ func (k *keyedRequest) checkSetup() error {
 	// Nothing shows that these credentials were verified, and a replay would skip a later check. They
 	// may just have expired, if authentication leaves the rejection to the handler, so this is a 401.
 	rejection := Errorf(http.StatusUnauthorized, "", "The credentials were not accepted")
-	return k.g.overrideRejection(k.r, k.state.op, withReason("no-principal", rejection))
+	return k.g.overrideRejection(k.r, k.state, withReason("no-principal", rejection))
 }
 
 // lease returns how long the key stays reserved if this node crashes. The default equals DuckDB's
@@ -181,6 +181,7 @@ func (k *keyedRequest) runOrAwaitDuplicate() error {
 			return k.inProgressError()
 		}
 		if stored := running.Outcome(); stored != nil {
+			k.state.noteRecord(&store.Record{Outcome: stored}, nil)
 			return k.replay(stored)
 		}
 	}
@@ -257,19 +258,20 @@ func (k *keyedRequest) respondFromRecord(record *store.Record) (done bool, err e
 	if record.Outcome, err = outcome.Open(record.Outcome, k.secret()); err != nil {
 		return true, k.unreadableRecordError(err)
 	}
+	k.state.noteRecord(record, nil)
 	same, err := k.isSameRequest(record)
 	if err != nil {
 		return true, k.unreadableRecordError(err)
 	}
 	if !same && k.mayDifferOnlyByPosition(record) {
-		return true, k.g.overrideRejection(k.r, k.state.op, k.keyReusedError())
+		return true, k.g.overrideRejection(k.r, k.state, k.keyReusedError())
 	}
 	if !same || !k.secret().HasSameTenant(record.Binding, k.entryRequest()) {
 		// This may still be the first caller. A guard without an entry point binds the key to the headers
 		// that middleware has set, and a commit's retry may reach another node under another address.
 		mayBeOtherNode := k.state.op.declaresHost() && !k.state.op.isNonIceberg()
 		if same && (mayBeOtherNode || k.secret().HasSameTenant(record.Binding, k.r)) {
-			return true, k.g.overrideRejection(k.r, k.state.op, k.keyReusedError())
+			return true, k.g.overrideRejection(k.r, k.state, k.keyReusedError())
 		}
 		return true, k.keyReusedError()
 	}

@@ -20,6 +20,9 @@ import (
 // runKeylessCommit runs a keyless commit and sends the response.
 func (x *exchange) runKeylessCommit(ctx context.Context) error {
 	x.commit = x.recovery().IdentifyCommit(x.commitTarget())
+	if response := x.progress.response; response != nil {
+		response.subject.Store(&subject{x.state.body, Principal(ctx)})
+	}
 	// In another request's transaction, a store call could wait for that transaction's connection.
 	if x.g.marks != nil && x.commit.Key != "" && !isInTransaction(ctx) {
 		x.mark = x.g.marks.New(x.commit.Key, x.commit.Whole, x.commit.Principal, requestLog{x.g.cfg.Logger, x.state})

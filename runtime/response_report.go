@@ -119,6 +119,9 @@ func (x *exchange) report(reason string, status int, e *Error, level slog.Level)
 		if advice, ok := adviceByReason[reason]; ok {
 			attrs = append(attrs, slog.String("advice", advice))
 		}
+		if reason == "refused-retry" && x.state.recordStatus != "" {
+			attrs = append(attrs, slog.String("record", x.state.recordStatus))
+		}
 		if e.Type == TypeInProgress && x.keyed != nil && !x.keyed.otherLeaseEnd.IsZero() {
 			attrs = append(attrs, slog.Time("lease-ends", x.keyed.otherLeaseEnd))
 		}
@@ -217,6 +220,9 @@ func logError(r *http.Request, log *slog.Logger, level slog.Level, state *reques
 	attrs = append(attrs, more...)
 	if e.Cause != nil {
 		attrs = append(attrs, slog.Any("cause", e.Cause))
+	}
+	if state.op != nil {
+		attrs = append(attrs, state.subjectAttrs(r, e.Status)...)
 	}
 	if p, ok := errors.AsType[*panicError](e.Cause); ok {
 		attrs = append(attrs, slog.String("stack", string(p.stack)))

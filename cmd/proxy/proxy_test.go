@@ -367,3 +367,18 @@ func TestRedirectedMutation(t *testing.T) {
 		}
 	}
 }
+
+func TestOutcomeIsLoggedWithItsKey(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		catalog := &scriptedCatalog{config: withKeys, mutations: []reply{lost, failure(http.StatusInternalServerError)}, loads: []reply{applied}}
+		var log strings.Builder
+		handler := newHandler(t, catalog.ServeHTTP, client.Options{}, &log)
+		request := httptest.NewRequest(http.MethodPost, "http://localhost"+tablePath, strings.NewReader(appendCommit(20, "10")))
+		request.Header.Set("Authorization", token)
+		handler.ServeHTTP(httptest.NewRecorder(), request)
+		if keys, _ := catalog.requests(); keys[0] == "" || !strings.Contains(log.String(), "key="+keys[0]+" applied=true") {
+			t.Errorf("no line has the key %q and the outcome:\n%s", keys[0], &log)
+		}
+	})
+}

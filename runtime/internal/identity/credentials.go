@@ -84,6 +84,14 @@ func Tokens(r *http.Request) (tokens []string) {
 	return tokens
 }
 
+// ContainsToken reports whether text contains one of r's Tokens, without its scheme.
+func ContainsToken(text string, r *http.Request) bool {
+	return slices.ContainsFunc(Tokens(r), func(token string) bool {
+		value := token[strings.LastIndexAny(token, "\n ")+1:]
+		return value != "" && strings.Contains(text, value)
+	})
+}
+
 func schemeOf(authorization string) string {
 	scheme, _, _ := strings.Cut(authorization, " ")
 	return strings.ToLower(scheme)

@@ -27,6 +27,8 @@ type RefusedCommit struct {
 	// MaxBody limits the body of a commit whose beginning is known.
 	MaxBody int64
 	Marks   Marks // may be nil
+	// Copy, if set, receives up to admission.MaxAnonymousBody bytes of what is read from the body.
+	Copy *bytes.Buffer
 }
 
 // AfterRefusal reports whether earlier attempts make it unsafe to send a rejection. The client
@@ -76,7 +78,11 @@ func (c *RecentCommits) earlierAttempts(ctx context.Context, rejected RefusedCom
 		return CommitHistory{} // this spares the store
 	}
 	hash := binding.NewCommitHash(rejected.Target)
-	size, _ := io.Copy(hash, io.LimitReader(io.MultiReader(bytes.NewReader(start), body), admission.MaxAnonymousBody))
+	var sink io.Writer = hash
+	if rejected.Copy != nil {
+		sink = io.MultiWriter(hash, rejected.Copy)
+	}
+	size, _ := io.Copy(sink, io.LimitReader(io.MultiReader(bytes.NewReader(start), body), admission.MaxAnonymousBody))
 	id := CommitID{Key: hash.Key(), Whole: hash.Key(), Principal: principalOf(ctx)}
 	earlier := c.history(ctx, rejected, id, shouldWait)
 	if size == admission.MaxAnonymousBody && wantsSuccess && earlier.MayBeApplied { // a success needs the whole body
