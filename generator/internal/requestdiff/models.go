@@ -2,7 +2,7 @@ package requestdiff
 
 import (
 	"cmp"
-	"reflect"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -206,9 +206,12 @@ func (c *comparison) compareVisit(at document.Pointer, report func(place, effect
 		return
 	}
 	place := strings.NewReplacer("/components/schemas/", "", "/properties/", ".").Replace(string(at))
+	before := c.old.candidates(at)
+	after := c.new.candidates(at)
+	c.undoRenames(before, after)
 	newVariants := variantsByName(new)
 	for _, name := range variantNames(old) {
-		if newVariants[name] == nil {
+		if newVariants[name] == nil && !slices.ContainsFunc(after, hasName(name)) {
 			report(place, "no longer allows the variant "+name)
 		}
 	}
@@ -222,8 +225,6 @@ func (c *comparison) compareVisit(at document.Pointer, report func(place, effect
 		}
 	}
 
-	before := c.old.candidates(at)
-	after := c.new.candidates(at)
 	if c.old.mappedProperty(at) != c.new.mappedProperty(at) {
 		report(place, "changes its discriminator, so Visit may call another function")
 		return
@@ -231,23 +232,61 @@ func (c *comparison) compareVisit(at document.Pointer, report func(place, effect
 	for _, effect := range compareMappings(before, after) {
 		report(place, effect)
 	}
+	c.compareChoices(c.eitherOrs[old.Origin()], before, after, func(effect string) { report(place, effect) })
+}
+
+// compareChoices reports the variants that may take values from others in a union without a
+// discriminator.
+func (c *comparison) compareChoices(isEitherOr bool, before, after []candidate, report func(effect string)) {
+	const depth = 3
 	ranking := c.compareRanks(before, after)
 	for _, taker := range after {
 		var losers []string
 		for _, loser := range before {
-			if taker.name != loser.name && !ranking.areSame(taker.name, loser.name) && taker.overlaps(loser) {
-				losers = append(losers, loser.name)
+			if taker.name == loser.name || ranking.areSame(taker.name, loser.name) || !taker.overlaps(loser) {
+				continue
 			}
+			taken := ranking[taker.name]
+			onlyMoved := !taken.changed && !ranking[loser.name].changed
+			if onlyMoved && (isEitherOr || c.old.exactShapes.areDisjoint(before[taken.old[0]].exactShape, loser.exactShape, depth)) {
+				continue
+			}
+			losers = append(losers, loser.name)
 		}
 		if losers != nil {
-			report(place, "may now pass values of "+strings.Join(losers, ", ")+" to the function for "+taker.name)
+			report("may now pass values of " + strings.Join(losers, ", ") + " to the function for " + taker.name)
 		}
 	}
+}
+
+// undoRenames gives each variant in after the name that it had before, if it only moved into or out
+// of the components. Such a move also renumbers the names of other inline variants. It does nothing
+// unless a name is gone, because only then does the compiler point to the change.
+func (c *comparison) undoRenames(before, after []candidate) {
+	isGone := func(old candidate) bool { return !slices.ContainsFunc(after, hasName(old.name)) }
+	if !slices.ContainsFunc(before, isGone) {
+		return
+	}
+	unmatched := slices.Clone(before)
+	for i, new := range after {
+		isSame := func(old candidate) bool {
+			return (old.isInline || new.isInline || old.name == new.name) && c.isUnchanged(old, new)
+		}
+		if j := slices.IndexFunc(unmatched, isSame); j >= 0 {
+			after[i].name = unmatched[j].name
+			unmatched = slices.Delete(unmatched, j, j+1)
+		}
+	}
+}
+
+func hasName(name string) func(candidate) bool {
+	return func(variant candidate) bool { return variant.name == name }
 }
 
 // candidate is a variant of a union without a discriminator.
 type candidate struct {
 	name         string
+	isInline     bool // before the repairs
 	descriptions []plan.Variant
 	exactShape   string // set if the descriptions cannot distinguish the variant from another
 
@@ -258,10 +297,11 @@ type candidate struct {
 
 func (v version) candidates(at document.Pointer) (list []candidate) {
 	at, union := v.Repaired.ResolveAt(at)
-	names := variantNames(union)
+	names, nodes := variantNames(union), variants(union)
 	overlap := v.Plan.Overlaps[at]
 	for i, descriptions := range v.Plan.Unions[at][:min(len(names), len(v.Plan.Unions[at]))] {
 		next := candidate{name: names[i], descriptions: descriptions}
+		next.isInline = nodes[i].Origin() == v.Repaired.Resolve(nodes[i]).Origin()
 		if j := slices.Index(overlap.Variants, i); j >= 0 {
 			next.exactShape = v.exactShapes.byName[overlap.Shape].AnyOf[j]
 		}
@@ -274,6 +314,15 @@ func (v version) candidates(at document.Pointer) (list []candidate) {
 		list = append(list, next)
 	}
 	return list
+}
+
+// sortedDescriptions returns the descriptions in a form that is independent of the spec's order.
+func (a candidate) sortedDescriptions() (texts []string) {
+	sorted := func(list []string) []string { return slices.Sorted(slices.Values(list)) }
+	for _, v := range a.descriptions {
+		texts = append(texts, fmt.Sprintf("%q %q %q %q %q", v.Types, v.Tag, sorted(v.Values), sorted(v.Required), sorted(v.Forbidden)))
+	}
+	return sorted(texts)
 }
 
 func (a candidate) overlaps(b candidate) bool {
@@ -313,7 +362,10 @@ func (c *comparison) compareRanks(before, after []candidate) ranks {
 }
 
 func (c *comparison) isUnchanged(old, new candidate) bool {
-	isSame := reflect.DeepEqual(old.descriptions, new.descriptions)
+	if !slices.Equal(old.sortedDescriptions(), new.sortedDescriptions()) {
+		return false
+	}
+	isSame := true
 	differs := func(string, string) { isSame = false }
 	compare := func(oldShape, newShape string) {
 		compareShapes(c.old.exactShapes, c.new.exactShapes, differs).compare("", oldShape, newShape)

@@ -42,6 +42,7 @@ type comparison struct {
 	positions map[finding]int // indexes into changes
 	pairs     map[[2]*document.Node]*schemaPair
 	models    map[document.Pointer]*model
+	eitherOrs map[document.Origin]bool // in the old spec
 }
 
 // finding is a Change without its operations.
@@ -59,6 +60,7 @@ func Compare(old, new *generator.Analysis) []Change {
 		positions: map[finding]int{},
 		pairs:     map[[2]*document.Node]*schemaPair{},
 		models:    map[document.Pointer]*model{},
+		eitherOrs: findEitherOrs(old),
 	}
 	newIndex := plan.NewIndex(new.Plan.Operations)
 	for _, before := range old.Plan.Operations {

@@ -3,6 +3,7 @@ package requestdiff
 import (
 	"encoding/json"
 	"maps"
+	"math"
 	"math/big"
 	"reflect"
 	"regexp"
@@ -81,18 +82,25 @@ type shapeComparison struct {
 	old, new shapeTable
 	report   func(place, effect string)
 	seen     map[[2]string]bool // shapes may be recursive
+	// isTrial is set while choosing among variants. A trial skips the components that both shapes
+	// contain, or each union would multiply the work for all those within it.
+	isTrial bool
 }
 
 func compareShapes(old, new shapeTable, report func(place, effect string)) shapeComparison {
-	return shapeComparison{old, new, report, map[[2]string]bool{}}
+	return shapeComparison{old, new, report, map[[2]string]bool{}, false}
 }
 
 // componentName matches the component in a shape name such as "Circle in Figure". The names of
 // inline shapes start with punctuation.
 var componentName = regexp.MustCompile(`^\w\S*`)
 
+func (c shapeComparison) canSkip(oldName, newName string) bool {
+	return oldName == newName && (!c.old.changed[oldName] || c.isTrial && componentName.MatchString(oldName))
+}
+
 func (c shapeComparison) compare(place, oldName, newName string) {
-	if oldName == newName && !c.old.changed[oldName] {
+	if c.canSkip(oldName, newName) {
 		return
 	}
 	old := c.old.get(oldName)
@@ -121,13 +129,7 @@ func (c shapeComparison) compare(place, oldName, newName string) {
 	for _, limit := range new.Limits {
 		c.compareLimit(place, old.Limits, limit)
 	}
-	if reflect.DeepEqual(old.Constraints, new.Constraints) {
-		for _, name := range new.Constraints.Shapes() {
-			c.compare(place, name, name)
-		}
-	} else if new.Constraints != nil {
-		c.report(place, "has a new or changed constraint, such as not, if or a lookahead, which may reject more values")
-	}
+	c.compareConstraints(place, old.Constraints, new.Constraints)
 	if allows(old, "array") {
 		for i := range max(1, len(old.Tuple), len(new.Tuple)) {
 			c.compare(place+"[]", elementOf(old, i), elementOf(new, i))
@@ -238,20 +240,48 @@ func (c shapeComparison) compareUnions(place string, old, new plan.Shape) {
 
 // compareWithVariants compares a shape with its counterpart among a new union's variants, since the
 // union accepts whatever that variant does.
+// An inline variant is named after its position, so it is matched by content.
 func (c shapeComparison) compareWithVariants(place string, old plan.Shape, variants []string) {
-	if slices.Contains(variants, old.Name) {
-		c.compare(place, old.Name, old.Name)
+	isListed := slices.Contains(variants, old.Name)
+	if isListed && (componentName.MatchString(old.Name) || c.countLosses(old.Name, old.Name) == 0) {
+		c.compareUnlessTrial(place, old.Name, old.Name)
 		return
 	}
+	closest, least := "", math.MaxInt
 	for _, variant := range variants {
-		fits := true
-		trial := shapeComparison{c.old, c.new, func(string, string) { fits = false }, maps.Clone(c.seen)}
-		trial.compare(place, old.Name, variant)
-		if fits {
+		distance := c.countLosses(old.Name, variant)
+		if distance == 0 {
+			c.compareUnlessTrial(place, old.Name, variant)
 			return
 		}
+		if isListed && !c.isTrial {
+			if distance += compareShapes(c.new, c.old, nil).countLosses(variant, old.Name); distance < least {
+				closest, least = variant, distance
+			}
+		}
 	}
-	c.report(place, "has values that may not match any variant of the new union")
+	if closest == "" {
+		c.report(place, "has values that may not match any variant of the new union")
+		return
+	}
+	c.compare(place, old.Name, closest)
+}
+
+// countLosses returns the number of changes that a trial finds between two shapes.
+func (c shapeComparison) countLosses(oldName, newName string) (n int) {
+	trial := shapeComparison{c.old, c.new, func(string, string) { n++ }, map[[2]string]bool{}, true}
+	if c.isTrial {
+		maps.Copy(trial.seen, c.seen)
+	}
+	trial.compare("", oldName, newName)
+	return n
+}
+
+// compareUnlessTrial compares what countLosses skipped.
+func (c shapeComparison) compareUnlessTrial(place, oldName, newName string) {
+	if !c.isTrial {
+		c.compare(place, oldName, newName)
+	}
 }
 
 func (c shapeComparison) compareLimit(place string, olds []plan.Limit, new plan.Limit) {
