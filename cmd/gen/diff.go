@@ -77,7 +77,7 @@ func newDiffCommand(c *config) *cobra.Command {
 		"config", "overlays", "rules", "header", "router", "go-names", "only", "raw", "optional", "also", "except", "validate",
 		"secret-fields", "stored-fields")
 	cmd.Flags().BoolVar(&brief, "brief", false,
-		"in text output, only count compatible Go changes and spec changes, except operations and new fields")
+		"fit text output on one screen: name what may break and new operations and fields, and count the rest")
 	cmd.Flags().BoolVar(&exitCode, "exit-code", false, "exit with status 1 if the specs differ")
 	return cmd
 }

@@ -260,7 +260,7 @@ func TestBriefDiff(t *testing.T) {
 		"Other Go changes":                false,
 		"added    type PaymentsFindInput": false,
 		"Spec changes":                    false,
-		`"integer" -> "number"`:           false,
+		`"integer" -> "number"`:           true,
 	} {
 		line := regexp.MustCompile(".*" + text + ".*").FindString(full.stdout)
 		if line == "" || strings.Contains(brief.stdout, line) != want {

@@ -136,7 +136,6 @@ const (
 	wider            // more values are valid
 	narrower         // fewer values are valid
 	missing          // an operation, a parameter or a field was removed
-	unnamed          // a component was removed, and with it a Go type in servers
 	different        // any other change
 )
 
@@ -153,15 +152,12 @@ func effectOf(keyword string, old, new *document.Node) effect {
 		return different
 	}
 
-	contains := func(n, part *document.Node) bool {
-		return !slices.ContainsFunc(part.Strings(), func(name string) bool { return !slices.Contains(n.Strings(), name) })
-	}
 	switch keyword {
-	case "deprecated", "default", "tags", "tags[]":
+	case "deprecated", "default", "tags", "tags[]", "bearerFormat":
 		return harmless
-	case "components{}":
-		return ifAdded(harmless, unnamed)
-	case "operations{}", "properties", "properties{}", "headers", "headers{}", "parameters[]":
+	case "components{}": // the places that use it have their own changes
+		return ifAdded(harmless, harmless)
+	case "operations{}", "properties", "properties{}", "headers", "headers{}", "parameters[]", "flows{}", "scopes{}", "refreshUrl":
 		if new.Get("required").True() {
 			return narrower
 		}
@@ -180,13 +176,18 @@ func effectOf(keyword string, old, new *document.Node) effect {
 		switch {
 		case old == nil || new == nil:
 			return ifAdded(narrower, wider)
-		case contains(new, old):
+		case containsAll(new, old):
 			return wider
-		case contains(old, new):
+		case containsAll(old, new):
 			return narrower
 		}
 	}
 	return different
+}
+
+// containsAll reports whether n has every string in part.
+func containsAll(n, part *document.Node) bool {
+	return !slices.ContainsFunc(part.Strings(), func(name string) bool { return !slices.Contains(n.Strings(), name) })
 }
 
 // affectedSides returns which of Clients and Servers may break after a change with effect e.
@@ -201,8 +202,6 @@ func (u usage) affectedSides(e effect) []string {
 		servers = u.response
 	case missing:
 		clients = true
-	case unnamed:
-		servers = true
 	case different:
 		clients = true
 		servers = true

@@ -3,7 +3,6 @@ package report
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"regexp"
 	"slices"
 	"strings"
@@ -112,17 +111,13 @@ func newlySealed(old, new *plan.Plan) (ids []string) {
 // secretFields lists the first few of op's secret fields, or returns "" if there are none. It skips
 // Iceberg's maps of settings, which lose only their secret entries.
 func secretFields(op plan.Operation) string {
-	const limit = 5
 	var fields []string
 	for _, field := range op.SecretFields() {
 		if op.IsSealed() || !slices.Contains(op.Secrets, plan.Secret{Pointer: field, Entries: true}) {
 			fields = append(fields, cmp.Or(field, "the response body"))
 		}
 	}
-	if len(fields) > limit {
-		return fmt.Sprintf("%s and %d more", strings.Join(fields[:limit], ", "), len(fields)-limit)
-	}
-	return strings.Join(fields, ", ")
+	return firstFew(fields, fewNames, ", ")
 }
 
 // compareSymbols returns the changes between two packages, breaking ones first.
@@ -208,15 +203,8 @@ func (s symbol) String() string {
 	return s.declared
 }
 
-// writeCode writes the non-empty sections about keys, rules, requests and Go code.
-func (d Diff) writeCode(w io.Writer, brief bool) {
-	var keys, rules, requests []string
-	for _, c := range d.Requests {
-		requests = append(requests, c.String())
-	}
-	for _, c := range d.Rules {
-		rules = append(rules, c.String())
-	}
+// keyLines describes the changes to the keys, and to what the guard stores.
+func (d Diff) keyLines() (keys []string) {
 	index := plan.NewIndex(d.newOperations)
 	for _, c := range d.Keys {
 		op, _ := index.Find(c.Operation)
@@ -230,33 +218,7 @@ func (d Diff) writeCode(w io.Writer, brief bool) {
 		op, _ := index.Find(id)
 		keys = append(keys, id+" is sealed, so set Config.SealKey: "+secretFields(op))
 	}
-	breaking := d.breakingGoChanges()
-	listed := d.Go[:breaking]
-	otherTitle, others := "Other Go changes", goLines(d.Go[breaking:])
-	var newFields []string
-	if brief {
-		newFields = d.newFields
-		listed = d.collapseRemovedTypes(listed)
-		otherTitle, others = "Operations", d.operationLines(d.Go[breaking:])
-	}
-	for _, section := range []struct {
-		title string
-		lines []string
-	}{
-		{d.New.KeyHeader, keys},
-		{"Rules", rules},
-		{"Requests that may now be rejected or reach another function", requests},
-		{"Go changes that may break your code", goLines(listed)},
-		{otherTitle, others},
-		{"New fields", newFields},
-	} {
-		if len(section.lines) > 0 {
-			fmt.Fprintf(w, "%s:\n%s\n\n", section.title, strings.Join(section.lines, "\n"))
-		}
-	}
-	if !brief && len(keys)+len(d.Rules)+len(d.Go)+len(requests) > 0 && len(d.Changes) > 0 {
-		fmt.Fprintln(w, "Spec changes:")
-	}
+	return keys
 }
 
 // collapseRemovedTypes returns changes without the members and constants that were removed along
@@ -273,16 +235,6 @@ func (d Diff) collapseRemovedTypes(changes []GoChange) []GoChange {
 		}
 		return c.New == "" && hasOwner && isRemovedType[owner]
 	})
-}
-
-// operationLines formats the API fields among changes, and the added and removed operations.
-func (d Diff) operationLines(changes []GoChange) []string {
-	isOutsideAPI := func(c GoChange) bool { return !strings.HasPrefix(c.Symbol, "API.") }
-	lines := goLines(slices.DeleteFunc(slices.Clone(changes), isOutsideAPI))
-	for _, c := range d.operations {
-		lines = append(lines, c.describe())
-	}
-	return lines
 }
 
 // breakingGoChanges returns the number of breaking changes, which are at the start of d.Go.

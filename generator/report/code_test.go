@@ -52,7 +52,7 @@ func TestCompareWithCode(t *testing.T) {
 		{"A+, A, A-", "A", `removed  schemas.Loan.grade.enum: "A+"`},
 		{"A+, A, A-", "A-, A, A+", equal},
 		{"due_at: {type: string}, dueAt: {type: integer}", "dueAt: {type: integer}, due_at: {type: string}", equal},
-		{"{type: string}, {type: integer}]", "{type: integer}, {type: string}]", "idempotent\n\nchanged  schemas.Loan.fee"},
+		{"{type: string}, {type: integer}]", "{type: integer}, {type: string}]", equal},
 	} {
 		config := generator.DefaultConfig()
 		config.Spec = "desk.yaml"
@@ -78,7 +78,7 @@ func TestWriteBrief(t *testing.T) {
 		},
 		"a constant of a remaining type": {
 			old: "A+, A, A-", new: "A, A-",
-			want: ` LoanGrade = "A+"`, omitted: "schemas.Loan",
+			want: ` LoanGrade = "A+"`, omitted: "Spec changes",
 		},
 		"a field of a remaining type": {
 			old: "days:", new: "weeks:",

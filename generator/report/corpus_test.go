@@ -67,7 +67,7 @@ func TestCorpusDiffOfRealUpdate(t *testing.T) {
 	}
 	for _, line := range []string{
 		"DataFile gains content-stats", "LoadTableResult gains labels, read-restrictions", "LoadViewResult gains labels",
-		", 0 may break your code",
+		", 0 may break your code", `added    parameters.data-access.schema.items.enum: "none"`,
 	} {
 		if !strings.Contains(brief.String(), line+"\n") {
 			t.Errorf("the brief output lacks %q:\n%s", line, &brief)

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"net/textproto"
@@ -30,9 +31,11 @@ type Diff struct {
 	// Only CompareWithCode sets it.
 	Requests []requestdiff.Change `json:"requests,omitzero"`
 
-	usages        map[string]*usage // by place
-	source        generator.Source
-	newOperations []plan.Operation
+	oldSpec, newSpec *document.Document // normalized
+	expanded         map[string]bool    // the pairs that addMovedChanges has compared
+	usages           map[string]*usage  // by place
+	source           generator.Source
+	newOperations    []plan.Operation
 
 	operations []Change // the added and removed operations, with their routes as Old and New
 	newFields  []string // a line for each type that gains fields
@@ -54,8 +57,9 @@ type Change struct {
 }
 
 // Compare lists the differences between the interfaces that two specs define. It ignores
-// descriptions, examples, extensions, the spelling of null, and the order of fields, parameters and
-// values. It also lists schemas whose Go type changes to or from raw JSON.
+// descriptions, examples, extensions, the spelling of types, whether a value is inline or a $ref,
+// and the order of fields, parameters, variants and values. It also lists schemas whose Go type
+// changes to or from raw JSON.
 func Compare(old, new *generator.Analysis) Diff {
 	d := Diff{
 		Old:     Describe(old),
@@ -66,39 +70,56 @@ func Compare(old, new *generator.Analysis) Diff {
 		Sealed:  newlySealed(old.Plan, new.Plan),
 		source:  new.Source(),
 
+		oldSpec:       normalized(old),
+		newSpec:       normalized(new),
 		newOperations: new.Plan.Operations,
 	}
 
-	oldInterface := operationsAndComponents(old)
-	newInterface := operationsAndComponents(new)
+	oldInterface := operationsAndComponents(d.oldSpec, old.Plan)
+	newInterface := operationsAndComponents(d.newSpec, new.Plan)
 	d.usages = map[string]*usage{}
 	d.addUsages(oldInterface)
 	d.addUsages(newInterface)
+	d.addSchemeUsages(oldInterface, newInterface)
 	d.addChanges("", "", oldInterface, newInterface)
 	d.addRawChanges(old, new)
 	return d
 }
 
-// operationsAndComponents returns a normalized tree of a spec's operations, keyed by operationId,
-// and its components.
-func operationsAndComponents(a *generator.Analysis) *document.Node {
+// normalized returns a copy of a spec in which equivalent spellings are the same.
+func normalized(a *generator.Analysis) *document.Document {
 	spec := a.Read.Clone()
 	spec.RemoveProse()
 	spec.WalkSchemas(unwrapReference)
-	spec.WalkStructure(func(_ document.Pointer, n *document.Node) { normalizeKeywords(spec, n) })
+	spec.WalkStructure(normalizeKeywords)
+	done := map[*document.Node]bool{}
+	spec.WalkSchemas(func(_ document.Pointer, n *document.Node) { hoistRequired(spec, n, done) })
+	return spec
+}
+
+// operationsAndComponents returns a tree of a spec's operations, keyed by operationId, and its
+// components. Each operation includes the parameters and the security that it inherits.
+func operationsAndComponents(spec *document.Document, p *plan.Plan) *document.Node {
 	operations := document.NewObject()
-	for _, op := range a.Plan.Operations {
+	for _, op := range p.Operations {
 		item := spec.Root.At("paths", op.Path)
 		node := document.NewObject("route", op.Method+" "+op.Path, "idempotent", document.NewBool(op.Idempotent))
 		node.Fields = append(node.Fields, item.Get(strings.ToLower(op.Method)).Fields...)
 		parameters := document.NewArray()
+		isListed := map[string]bool{}
 		for _, parameter := range slices.Concat(node.Get("parameters").Elements(), item.Get("parameters").Elements()) {
 			if parameter.Has("$ref") && spec.Resolve(parameter).Get("required").True() {
 				parameter.Set("required", document.NewBool(true)) // for effectOf
 			}
-			parameters.Items = append(parameters.Items, parameter)
+			if key := parameterKey(spec.Resolve(parameter)); !isListed[key] { // the operation's overrides the path's
+				isListed[key] = true
+				parameters.Items = append(parameters.Items, parameter)
+			}
 		}
 		node.Set("parameters", parameters)
+		if security := cmp.Or(node.Get("security"), spec.Root.Get("security")); security != nil {
+			node.Set("security", security)
+		}
 		operations.Fields = append(operations.Fields, document.Field{Name: op.ID, Value: node})
 	}
 	all := document.NewObject("operations", operations)
@@ -107,6 +128,9 @@ func operationsAndComponents(a *generator.Analysis) *document.Node {
 	}
 	return all
 }
+
+// parameterKey returns the location and name that identify a parameter.
+func parameterKey(n *document.Node) string { return n.Get("in").Str() + " " + n.Get("name").Str() }
 
 // unwrapReference replaces an allOf that only wraps a $ref, which OpenAPI 3.0 needs for keywords
 // like nullable, with the $ref itself. Components keep their allOf, because there it declares a
@@ -132,12 +156,18 @@ func unwrapReference(p document.Pointer, n *document.Node) {
 var wrapperKeywords = []string{"allOf", "nullable", "deprecated", "default", "readOnly", "writeOnly", "title"}
 
 // normalizeKeywords canonicalizes equivalent keywords so that Compare doesn't report them as
-// changes. It removes false booleans, turns a single-value enum into a const, and hoists the
-// required properties of allOf members.
-func normalizeKeywords(spec *document.Document, n *document.Node) {
+// changes. It removes false booleans, turns a single-value enum into a const, and unwraps a list of
+// one type.
+func normalizeKeywords(_ document.Pointer, n *document.Node) {
 	n.Delete("x-go-name")
 	if n.Get("in").Str() == "header" && n.Has("name") { // header names are case-insensitive
 		n.Set("name", document.NewString(textproto.CanonicalMIMEHeaderKey(n.Get("name").Str())))
+	}
+	if n.Get("type").Str() == "http" { // so are authentication schemes
+		n.Set("scheme", document.NewString(strings.ToLower(n.Get("scheme").Str())))
+	}
+	if types := n.Get("type").Elements(); len(types) == 1 {
+		n.Set("type", types[0])
 	}
 	for _, name := range []string{"required", "nullable", "deprecated"} {
 		if value := n.Get(name); value != nil && value.Kind == document.Bool && !value.True() {
@@ -148,15 +178,25 @@ func normalizeKeywords(spec *document.Document, n *document.Node) {
 		n.Set("const", values[0])
 		n.Delete("enum")
 	}
+}
+
+// hoistRequired adds the required properties of a schema's allOf members to its own. It does the
+// members first, so that the result doesn't depend on where the spec defines them.
+func hoistRequired(spec *document.Document, n *document.Node, done map[*document.Node]bool) {
+	if done[n] || !n.Has("allOf") {
+		return
+	}
+	done[n] = true
 	required := n.Get("required").Strings()
 	for _, base := range n.Get("allOf").Elements() {
+		hoistRequired(spec, spec.Resolve(base), done)
 		for _, name := range spec.Resolve(base).Get("required").Strings() {
 			if !slices.Contains(required, name) {
 				required = append(required, name)
 			}
 		}
 	}
-	if n.Has("allOf") && len(required) > 0 {
+	if len(required) > 0 {
 		list := document.NewArray()
 		for _, name := range required {
 			list.Items = append(list.Items, document.NewString(name))
@@ -173,20 +213,12 @@ func (d *Diff) addChanges(place, keyword string, old, new *document.Node) {
 	haveSameKind := old != nil && new != nil && old.Kind == new.Kind
 	switch {
 	case oldText == newText:
+	case keyword == "operation security":
+		d.addSecurityChange(place, old, new)
 	case haveSameKind && old.Kind <= document.Array: // two objects or two arrays
 		old, new = spelling.UnifyNull(old, new)
-		old, new = constAsEnum(old, new), constAsEnum(new, old)
-		before := children(place, keyword, old)
-		after := children(place, keyword, new)
-		oldValues := valuesByKey(before)
-		newValues := valuesByKey(after)
-		for _, child := range after {
-			d.addChanges(child.place, child.keyword, oldValues[child.key], child.value)
-		}
-		for _, child := range before {
-			if newValues[child.key] == nil {
-				d.addChanges(child.place, child.keyword, child.value, nil)
-			}
+		if !d.addMovedChanges(place, keyword, old, new) {
+			d.addChildChanges(place, keyword, constAsEnum(old, new), constAsEnum(new, old))
 		}
 	default:
 		u := d.usageOf(place)
@@ -196,6 +228,25 @@ func (d *Diff) addChanges(place, keyword string, old, new *document.Node) {
 			change.Old = routeOf(old)
 			change.New = routeOf(new)
 			d.operations = append(d.operations, change)
+		}
+	}
+}
+
+// addChildChanges is addChanges for each field of two objects, or each element of two arrays.
+func (d *Diff) addChildChanges(place, keyword string, old, new *document.Node) {
+	before := children(place, keyword, old)
+	after := children(place, keyword, new)
+	if old.Kind == document.Array && (slices.Contains(variantLists, keyword) || keyword == "parameters") {
+		d.pairElements(before, after)
+	}
+	oldValues := valuesByKey(before)
+	newValues := valuesByKey(after)
+	for _, child := range after {
+		d.addChanges(child.place, child.keyword, oldValues[child.key], child.value)
+	}
+	for _, child := range before {
+		if newValues[child.key] == nil {
+			d.addChanges(child.place, child.keyword, child.value, nil)
 		}
 	}
 }
@@ -239,10 +290,15 @@ type child struct {
 
 // maps lists the fields whose values are maps with arbitrary keys. "components" stands for each
 // section of the components.
-var maps = []string{"operations", "components", "responses", "headers", "content", "properties", "patternProperties", "mapping"}
+var maps = []string{
+	"operations", "components", "responses", "headers", "content", "properties", "patternProperties", "mapping", "flows", "scopes",
+}
+
+// variantLists are the fields whose values are lists of schemas in any order.
+var variantLists = []string{"oneOf", "anyOf", "allOf"}
 
 // children returns the fields or elements of n. An element's key depends on its position only if it
-// is an inline schema.
+// is an object other than a variant or a parameter.
 func children(place, keyword string, n *document.Node) []child {
 	var list []child
 	if keyword == "properties" { // as opposed to a property with that name
@@ -254,22 +310,28 @@ func children(place, keyword string, n *document.Node) []child {
 			field = keyword + "{}"
 		} else if place == "" && name != "operations" {
 			field = "components"
+		} else if keyword == "operations{}" && name == "security" {
+			field = "operation security"
 		}
 		list = append(list, child{name, strings.TrimPrefix(place+"."+name, "."), field, value})
 	}
 	inline := 0
+	isVariant := slices.Contains(variantLists, keyword)
 	keyword += "[]"
 	for _, item := range n.Elements() {
 		switch ref, isRef := item.Ref(); {
 		case item.Kind != document.Object:
 			list = append(list, child{jsonOf(item), place, keyword, item})
-		case isRef:
+		case isRef && keyword != "prefixItems[]":
 			list = append(list, child{ref.Last(), place, keyword, item})
 		case item.Has("in"):
-			name := item.Get("name").Str()
-			list = append(list, child{item.Get("in").Str() + " " + name, place + "." + name, keyword, item})
+			list = append(list, child{parameterKey(item), place + "." + item.Get("name").Str(), keyword, item})
 		default:
-			list = append(list, child{strconv.Itoa(inline), fmt.Sprintf("%s[%d]", place, inline), keyword, item})
+			key := strconv.Itoa(inline)
+			if isVariant {
+				key = jsonOf(item)
+			}
+			list = append(list, child{key, fmt.Sprintf("%s[%d]", place, inline), keyword, item})
 			inline++
 		}
 	}
@@ -286,35 +348,72 @@ func valuesByKey(list []child) map[string]*document.Node {
 }
 
 // WriteText writes the comparison for a terminal, one line per change.
-func (d Diff) WriteText(w io.Writer) error { return d.write(w, false) }
-
-// WriteBrief is like [Diff.WriteText], but only counts the compatible Go changes and the spec
-// changes, except for those that add or remove an operation or add a field to an existing type. It
-// lists a removed type without its members and constants.
-func (d Diff) WriteBrief(w io.Writer) error { return d.write(w, true) }
-
-func (d Diff) write(w io.Writer, brief bool) error {
-	fmt.Fprintf(w, "old  %s\nnew  %s\n\n", d.Old, d.New)
-	d.writeCode(w, brief)
-	breaking := 0
-	for _, c := range d.Changes {
-		if len(c.Breaks) > 0 {
-			breaking++
-		}
-		if !brief {
-			c.Old = shorten(c.Old)
-			c.New = shorten(c.New)
-			fmt.Fprintln(w, c.describe())
-		}
+func (d Diff) WriteText(w io.Writer) error {
+	breaking := d.breakingGoChanges()
+	var text strings.Builder
+	for _, s := range []section{
+		{title: d.New.KeyHeader, lines: d.keyLines()},
+		{title: "Rules", lines: stringsOf(d.Rules)},
+		{title: requestsTitle, lines: stringsOf(d.Requests)},
+		{title: breakingGoTitle, lines: goLines(d.Go[:breaking])},
+		{title: "Other Go changes", lines: goLines(d.Go[breaking:])},
+	} {
+		text.WriteString(s.String())
 	}
+	if text.Len() > 0 && len(d.Changes) > 0 {
+		text.WriteString("Spec changes:\n")
+	}
+	for _, c := range d.Changes {
+		text.WriteString(c.shortened().describe() + "\n")
+	}
+	_, err := io.WriteString(w, d.heading()+text.String()+d.totals())
+	return err
+}
+
+const (
+	requestsTitle   = "Requests that may now be rejected or reach another function"
+	breakingGoTitle = "Go changes that may break your code"
+)
+
+// section is a titled part of the text output.
+type section struct {
+	title     string
+	lines     []string
+	summaries []string // replace the lines if brief output has no room for them
+}
+
+// String returns the section's text, or "" if it has no lines.
+func (s section) String() string {
+	if len(s.lines) == 0 {
+		return ""
+	}
+	return s.title + ":\n" + strings.Join(s.lines, "\n") + "\n\n"
+}
+
+func stringsOf[T fmt.Stringer](values []T) (lines []string) {
+	for _, value := range values {
+		lines = append(lines, value.String())
+	}
+	return lines
+}
+
+func (d Diff) heading() string { return fmt.Sprintf("old  %s\nnew  %s\n\n", d.Old, d.New) }
+
+func (d Diff) totals() (text string) {
 	if len(d.Requests) > 0 {
-		fmt.Fprintf(w, "%s requests that used to be accepted\n", count(len(d.Requests), "change affects", "changes affect"))
+		text += count(len(d.Requests), "change affects", "changes affect") + " requests that used to be accepted\n"
 	}
 	if len(d.Go) > 0 {
-		fmt.Fprintf(w, "%s, %d may break your code\n", count(len(d.Go), "Go symbol differs", "Go symbols differ"), d.breakingGoChanges())
+		text += fmt.Sprintf("%s, %d may break your code\n", count(len(d.Go), "Go symbol differs", "Go symbols differ"), d.breakingGoChanges())
 	}
-	_, err := fmt.Fprintf(w, "%s, %d may break clients or servers\n", count(len(d.Changes), "difference", "differences"), breaking)
-	return err
+	breaking := slices.DeleteFunc(slices.Clone(d.Changes), func(c Change) bool { return len(c.Breaks) == 0 })
+	return text + fmt.Sprintf("%s, %d may break clients or servers\n", count(len(d.Changes), "difference", "differences"), len(breaking))
+}
+
+func (c Change) shortened() Change {
+	c.Old = shorten(c.Old)
+	c.New = shorten(c.New)
+	return c
 }
 
 func (c Change) describe() string {

@@ -19,6 +19,9 @@ func (d *Diff) addRawChanges(old, new *generator.Analysis) {
 		if before == nil || before.Kind != document.Object {
 			return
 		}
+		if tokens := p.Tokens(); slices.Contains(variantLists, tokens[len(tokens)-2]) {
+			return // the order may differ, and each variant's type is a component of its own
+		}
 		if after.Has("$ref") && before.Get("$ref").Str() == after.Get("$ref").Str() {
 			return // the change is listed for the target of the $ref
 		}
