@@ -31,10 +31,9 @@ func (d Diff) WriteBrief(w io.Writer) error {
 
 	// What may break gets share times as many rows as the rest.
 	const share = 3
-	var text string
-	for limit := share * screenRows; limit > 0; limit-- {
-		minor := max(1, limit/share)
-		text = d.heading()
+	render := func(limit int) string {
+		minor := limit / share
+		text := d.heading()
 		for _, s := range []section{
 			section{d.New.KeyHeader, keys, keys}.abridged(limit),
 			section{"Rules", rules, rules}.abridged(minor),
@@ -46,11 +45,10 @@ func (d Diff) WriteBrief(w io.Writer) error {
 		} {
 			text += s.String()
 		}
-		if text += d.totals(); rows(text) <= screenRows {
-			break
-		}
+		return text + d.totals()
 	}
-	_, err := io.WriteString(w, text)
+	limit := sort.Search(share*screenRows, func(i int) bool { return rows(render(i+1)) > screenRows })
+	_, err := io.WriteString(w, render(limit))
 	return err
 }
 
@@ -103,7 +101,7 @@ func (d Diff) operationSection() section {
 
 func (s *section) add(line, summary string) {
 	s.lines = append(s.lines, line)
-	s.summaries = append(s.summaries, summary)
+	s.summaries = append(s.summaries, shorten(summary))
 }
 
 // abridged returns s if it fits in limit rows, and otherwise as many of its summaries as do.
