@@ -173,14 +173,18 @@ func effectOf(keyword string, old, new *document.Node) effect {
 		"minimum", "maximum", "minLength", "maxLength", "minItems", "maxItems":
 		return ifAdded(narrower, wider)
 	case "type":
-		switch {
-		case old == nil || new == nil:
-			return ifAdded(narrower, wider)
-		case containsAll(new, old):
-			return wider
-		case containsAll(old, new):
-			return narrower
-		}
+		return effectOfTypes(old, new)
+	}
+	return different
+}
+
+// effectOfTypes is effectOf for the type keyword, whose absence allows every type.
+func effectOfTypes(old, new *document.Node) effect {
+	switch {
+	case new == nil, old != nil && containsAll(new, old):
+		return wider
+	case old == nil, containsAll(old, new):
+		return narrower
 	}
 	return different
 }
