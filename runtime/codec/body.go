@@ -177,26 +177,27 @@ func (c Content) decode(shapeName string, dest reflect.Value) {
 	if isIceberg {
 		shape = c.request.checker.tolerant()[shapeName]
 	}
+	v := &c.request.validator
 	isOpaque := false
 	switch {
 	case dest.Type() == reflect.TypeFor[[]byte]():
 		isOpaque = !c.mayBeJSON()
 		dest.SetBytes(c.text)
 	case c.mediaType == formType:
-		c.request.fail(decodeForm(utf8Form(c.text, c.request.http.Header.Get("Content-Type")), shape, dest))
+		c.request.fail(v.decodeForm(utf8Form(c.text, c.request.http.Header.Get("Content-Type")), shape, dest))
 	case dest.Type() == reflect.TypeFor[json.RawMessage]():
 		dest.SetBytes(c.text)
-		c.request.fail(invalidBody(check(c.text, shape)))
+		c.request.fail(invalidBody(v.check(c.text, shape)))
 	case c.mediaType == textType && dest.Kind() == reflect.String:
 		isOpaque = true
 		dest.SetString(string(c.text))
 		if shape != nil {
-			c.request.fail(invalidBody(checkTexts([]string{dest.String()}, shape)))
+			c.request.fail(invalidBody(v.checkTexts([]string{dest.String()}, shape)))
 		}
 	case contract.IsCommit:
-		c.request.fail(invalidBody(decodeCommit(c.text, shape, dest)))
+		c.request.fail(invalidBody(v.decodeCommit(c.text, shape, dest)))
 	default:
-		c.request.fail(invalidBody(decode(c.text, shape, dest)))
+		c.request.fail(invalidBody(v.decode(c.text, shape, dest)))
 	}
 	if c.request.err == nil {
 		c.request.fail(checkContract(contract, c.text))

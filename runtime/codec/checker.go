@@ -36,7 +36,7 @@ func CheckerFor(shapes Shapes) *Checker {
 // shape.
 func (c *Checker) KeyCheck(shape string) func(key string) error {
 	return func(key string) error {
-		if err := checkTexts([]string{key}, c.shape(shape)); err != nil {
+		if err := new(validator).checkTexts([]string{key}, c.shape(shape)); err != nil {
 			return err
 		}
 		return nil
@@ -69,6 +69,7 @@ type linkedShape struct {
 	enums                   []limitCheck      // the enum limits only
 	patterns                []*pattern.Linear // checked last, so that maxLength bounds their cost
 	rereads                 bool              // a limit reads the content of an array or object
+	isCostly                bool              // it may apply a costly pattern, at any depth
 	maxItems, maxProperties *maxSize
 	constraints             *linkedConstraints
 
@@ -144,7 +145,33 @@ func (s Shapes) link() map[string]*linkedShape {
 	for _, shape := range linked {
 		shape.setTagTypes()
 	}
+	for isChanged := true; isChanged; { // shapes may be recursive
+		isChanged = false
+		for _, shape := range linked {
+			if !shape.isCostly && slices.ContainsFunc(shape.children(), func(s *linkedShape) bool { return s.orAny().isCostly }) {
+				shape.isCostly, isChanged = true, true
+			}
+		}
+	}
 	return linked
+}
+
+// children returns the shapes that s refers to. Some may be nil.
+func (s *linkedShape) children() []*linkedShape {
+	shapes := slices.Concat([]*linkedShape{s.items, s.values, s.nullOr}, s.tuple, s.allVariants())
+	for _, property := range s.properties {
+		shapes = append(shapes, property.shape)
+	}
+	if cs := s.constraints; cs != nil {
+		shapes = append(shapes, cs.names, cs.others)
+		for _, pair := range cs.patterns {
+			shapes = append(shapes, pair[:]...)
+		}
+		for _, c := range cs.conditions {
+			shapes = slices.Concat(shapes, c.then.orAny().anyOf, c.otherwise.orAny().anyOf)
+		}
+	}
+	return shapes
 }
 
 // setTagTypes computes tagTypes once all shapes are linked. A tag with no declared type is a
@@ -152,7 +179,7 @@ func (s Shapes) link() map[string]*linkedShape {
 func (s *linkedShape) setTagTypes() {
 	for _, variants := range s.tagged {
 		for _, variant := range variants {
-			s.tagTypes |= variant.notNull().fieldShape(nil, s.tag, maxFormUnions).orAny().types
+			s.tagTypes |= new(validator).fieldShape(variant.notNull(), nil, s.tag, maxFormUnions).orAny().types
 		}
 	}
 	s.tagTypes = cmp.Or(s.tagTypes&scalarTypes, JSONString)

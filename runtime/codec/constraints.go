@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/onceberg/onceberg/internal/wire/jsonread"
+	"github.com/onceberg/onceberg/internal/wire/pattern"
 )
 
 // Constraints holds the checks of a Shape that need another pass over the value.
@@ -31,8 +33,8 @@ type Condition struct{ Schema, Problem, Then, Else string }
 type absenceCheck = func(path []string) (possibly, certainly bool)
 
 // schemaCheck reports whether text matches a schema, or describes a limit that it exceeds. It adds
-// its work to the steps that the request has taken before.
-type schemaCheck = func(text []byte, requestSize, before int) (matches bool, limit string, after int)
+// its work to the steps that the request has taken before, and to patterns.
+type schemaCheck = func(text []byte, requestSize, before int, patterns *pattern.Spent) (matches bool, limit string, after int)
 
 type linkedConstraints struct {
 	names, others *linkedShape
@@ -49,8 +51,8 @@ type linkedCondition struct {
 // link links the constraints of s.
 func (cs *Constraints) link(s *linkedShape, linked map[string]*linkedShape) *linkedConstraints {
 	l := &linkedConstraints{names: linked[cs.Names], others: linked[cs.Others]}
-	for _, pattern := range cs.Patterns {
-		l.patterns = append(l.patterns, [2]*linkedShape{linked[pattern[0]], linked[pattern[1]]})
+	for _, pair := range cs.Patterns {
+		l.patterns = append(l.patterns, [2]*linkedShape{linked[pair[0]], linked[pair[1]]})
 	}
 	branch := func(name string) *linkedShape {
 		if linked[name] == nil {
@@ -63,6 +65,7 @@ func (cs *Constraints) link(s *linkedShape, linked map[string]*linkedShape) *lin
 			possibly, certainly = s.isAbsent(path)
 			return possibly && c.Problem != "", certainly // leniency could select the wrong branch
 		}
+		s.isCostly = s.isCostly || strings.Contains(c.Schema, `"pattern`) // or patternProperties
 		matches := cs.Compile(c.Schema, formats, isAbsent)
 		l.conditions = append(l.conditions, linkedCondition{matches, c.Problem, branch(c.Then), branch(c.Else)})
 	}
@@ -121,9 +124,9 @@ func (d *decoder) checkProperty(s *linkedShape) *shapeError {
 		return err.within(name)
 	}
 	var shapes []*linkedShape
-	for _, pattern := range s.constraints.patterns {
-		if err := d.checkName(pattern[0], atName); err == nil {
-			shapes = append(shapes, pattern[1])
+	for _, pair := range s.constraints.patterns {
+		if err := d.checkName(pair[0], atName); err == nil {
+			shapes = append(shapes, pair[1])
 		} else if err.isTooLarge {
 			return err.within(name)
 		}
@@ -155,8 +158,9 @@ func (d *decoder) checkName(s *linkedShape, atName jsonread.Reader) *shapeError 
 
 // checkCondition checks the value between start and the decoder's position.
 func (d *decoder) checkCondition(c linkedCondition, found JSONType, start jsonread.Reader) *shapeError {
-	matches, limit, steps := c.check(d.Since(start.Offset()), d.Offset()+d.Remaining(), d.schemaSteps)
-	d.schemaSteps = steps
+	patterns := d.patterns // a pointer into d would move every decoder to the heap
+	matches, limit, steps := c.check(d.Since(start.Offset()), d.Offset()+d.Remaining(), d.schemaSteps, &patterns)
+	d.schemaSteps, d.patterns = steps, patterns
 	branch := c.otherwise
 	switch {
 	case limit != "":
@@ -175,16 +179,16 @@ func (d *decoder) checkCondition(c linkedCondition, found JSONType, start jsonre
 	return d.checkUnionOnce(branch, found)
 }
 
-// fieldShape is like linkedShape.fieldShape for a property whose type only the constraints declare.
-func (cs *linkedConstraints) fieldShape(name string, depth int) *linkedShape {
+// constrainedShape is like fieldShape for a property whose type only the constraints declare.
+func (v *validator) constrainedShape(cs *linkedConstraints, name string, depth int) *linkedShape {
 	if cs == nil || depth == 0 {
 		return nil
 	}
-	if i := slices.IndexFunc(cs.patterns, func(p [2]*linkedShape) bool { return check(quote(name), p[0]) == nil }); i >= 0 {
+	if i := slices.IndexFunc(cs.patterns, func(p [2]*linkedShape) bool { return v.check(quote(name), p[0]) == nil }); i >= 0 {
 		return cs.patterns[i][1]
 	}
 	for _, c := range cs.conditions {
-		if shape := cmp.Or(c.then.orAny().fieldShape(nil, name, depth), c.otherwise.orAny().fieldShape(nil, name, depth)); shape != nil {
+		if shape := cmp.Or(v.fieldShape(c.then.orAny(), nil, name, depth), v.fieldShape(c.otherwise.orAny(), nil, name, depth)); shape != nil {
 			return shape
 		}
 	}

@@ -17,26 +17,36 @@ import (
 // Unmarshal decodes JSON into a generated model. Unlike encoding/json, it matches property names
 // case-sensitively.
 func Unmarshal[T any](text []byte, dest *T) error {
-	if err := decode(text, nil, reflect.ValueOf(dest).Elem()); err != nil {
+	if err := decode(text, reflect.ValueOf(dest).Elem()); err != nil {
 		return err
 	}
 	return nil
 }
 
+// decode stores the value of text in dest, without a shape.
+func decode(text []byte, dest reflect.Value) *shapeError {
+	return new(validator).decode(text, nil, dest)
+}
+
+// validator checks values that share one limit for patterns, such as all those of a request.
+type validator struct{ patterns pattern.Spent }
+
 // check validates the syntax and shape of text.
-func check(text []byte, shape *linkedShape) *shapeError {
-	return decodeAs(text, shape, nil, reflect.Value{})
+func (v *validator) check(text []byte, shape *linkedShape) *shapeError {
+	return v.decodeAs(text, shape, nil, reflect.Value{})
 }
 
 // decode validates text and stores its value in dest.
-func decode(text []byte, shape *linkedShape, dest reflect.Value) *shapeError {
-	return decodeAs(text, shape, gotype.Of(dest.Type()), dest)
+func (v *validator) decode(text []byte, shape *linkedShape, dest reflect.Value) *shapeError {
+	return v.decodeAs(text, shape, gotype.Of(dest.Type()), dest)
 }
 
 // decodeAs is like decode, with t describing dest. If t is nil, it only validates.
-func decodeAs(text []byte, shape *linkedShape, t *gotype.Type, dest reflect.Value) *shapeError {
+func (v *validator) decodeAs(text []byte, shape *linkedShape, t *gotype.Type, dest reflect.Value) *shapeError {
 	d := newDecoder(text)
+	d.patterns, d.prepaysVisit = v.patterns, t != nil
 	err := d.readValue(shape, t, dest, false)
+	v.patterns = d.patterns
 	if err != nil || !d.Done() {
 		if syntax := jsonread.Validate(text); syntax != nil {
 			return &shapeError{problem: "is " + syntax.Error()}
@@ -66,15 +76,18 @@ type decoder struct {
 	strictness strictness
 	isResponse bool // writeOnly properties are not required
 	isScratch  bool // see decodeScratch
+	// prepaysVisit also matches the costly patterns of the variants after a union's first valid one.
+	// Visit will match them, but has no access to the request's limit.
+	prepaysVisit bool
 
 	isRanking  bool // the decoder computes score
 	score      score
-	rankBudget int // see improveScore
+	rankBudget int // see tryRemaining
 }
 
 func newDecoder(text []byte) decoder {
 	budget := maxRereads*len(text) + 1<<20
-	return decoder{Reader: jsonread.New(text), rereadBudget: budget, lowBudget: budget - budget/16}
+	return decoder{Reader: jsonread.New(text), rereadBudget: budget, rankBudget: budget, lowBudget: budget - budget/16}
 }
 
 // jsonTypes maps each kind to the JSON type that it can store. Zero allows any.

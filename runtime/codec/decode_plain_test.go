@@ -58,7 +58,7 @@ func decodeForComparison(text string, s *linkedShape, t *gotype.Type) decoding {
 	if t != nil {
 		v = reflect.New(t.Go).Elem()
 	}
-	if err := decodeAs([]byte(text), s, t, v); err != nil {
+	if err := new(validator).decodeAs([]byte(text), s, t, v); err != nil {
 		return decoding{problem: err.Error()}
 	}
 	d := newDecoder([]byte(text))

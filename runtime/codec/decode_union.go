@@ -157,8 +157,7 @@ func (d *decoder) checkVariants(variants []*linkedShape, found JSONType) *shapeE
 		d.score = score{}
 		err := d.readValue(variant, nil, reflect.Value{}, false)
 		if err == nil {
-			d.improveScore(variants[i+1:], start)
-			return nil
+			return d.tryRemaining(variants[i+1:], start)
 		}
 		if d.Failed() || err.isTooLarge {
 			return err

@@ -53,6 +53,7 @@ func (s *linkedShape) addLimit(limit Limit) {
 			panic(fmt.Errorf("codec: %w", err))
 		}
 		s.patterns = append(s.patterns, compiled)
+		s.isCostly = s.isCostly || compiled.IsCostly()
 		return
 	}
 	check := limit.compile()

@@ -171,7 +171,7 @@ func (p *Parameter) splitDecoded(texts []string, isList bool) (elements []string
 				end = max(end, len(value))
 			}
 		}
-		if checkTexts([]string{rest[:end]}, p.shape.orAny().items) != nil {
+		if p.request.validator.checkTexts([]string{rest[:end]}, p.shape.orAny().items) != nil {
 			return texts
 		}
 		elements = append(elements, rest[:end])

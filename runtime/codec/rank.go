@@ -16,6 +16,7 @@ type strictness uint8
 
 const (
 	allLimits strictness = iota
+	undecided            // the result of rank for a value that is too costly to check against all limits
 	onlyEnums
 	noLimits
 	invalid // the result of fit for a value with the wrong structure
@@ -73,31 +74,36 @@ func (d *decoder) scoreProperty(object *linkedShape, index int) int {
 	return 0
 }
 
-// improveScore tries a union's remaining variants on the value just read, which begins at start,
-// and keeps the best score. These attempts have their own budget, so they can't make a valid value
-// fail.
-func (d *decoder) improveScore(variants []*linkedShape, start jsonread.Reader) {
-	if !d.isRanking || !(JSONArray | JSONObject).allows(nextType(&start)) { // scalars have no properties
-		return
-	}
+// tryRemaining tries a union's remaining variants on the value just read, which begins at start,
+// and keeps the best score. These attempts have their own budget, so only the limit for patterns
+// can make a valid value fail.
+func (d *decoder) tryRemaining(variants []*linkedShape, start jsonread.Reader) *shapeError {
+	triesAll := d.isRanking && (JSONArray | JSONObject).allows(nextType(&start)) // scalars have no properties
 	end := d.Reader
 	best := d.score
 	budget := d.rereadBudget
 	for _, variant := range variants {
+		if !triesAll && (!d.prepaysVisit || !variant.isCostly) {
+			continue
+		}
 		d.rankBudget -= end.Offset() - start.Offset()
 		if d.rankBudget < 0 {
 			break
 		}
 		d.Reader = start
 		d.score = score{}
-		if d.readValue(variant, nil, reflect.Value{}, false) == nil && d.score.beats(best) {
+		switch err := d.readValue(variant, nil, reflect.Value{}, false); {
+		case err == nil && d.score.beats(best):
 			best = d.score
+		case err != nil && err.isTooLarge && d.patterns.IsExceeded():
+			return err
 		}
 		d.rankBudget -= budget - d.rereadBudget
 		d.rereadBudget = budget
 	}
 	d.Reader = end
 	d.score = best
+	return nil
 }
 
 func (s *linkedShape) isClosedAt(level strictness) bool { return s.closed && level == allLimits }
@@ -112,19 +118,41 @@ func (s *linkedShape) limitsAt(level strictness) []limitCheck {
 	return nil
 }
 
-// fit returns the strictest level, starting from level, at which text matches the shape. If
-// isRanking is true, it also returns the score.
-func (s *linkedShape) fit(text []byte, level strictness, isRanking bool) (strictness, score) {
-	for ; level < invalid; level++ {
-		d := newDecoder(text)
-		d.strictness = level
-		d.isRanking = isRanking
-		d.rankBudget = d.rereadBudget
-		if d.readValue(s, nil, reflect.Value{}, false) == nil {
-			return level, d.score
+// checkAt validates text at one level. If isRanking is true, it also returns the score.
+func (v *validator) checkAt(text []byte, s *linkedShape, level strictness, isRanking bool) (score, *shapeError) {
+	d := newDecoder(text)
+	d.patterns, d.strictness, d.isRanking = v.patterns, level, isRanking
+	err := d.readValue(s, nil, reflect.Value{}, false)
+	v.patterns = d.patterns
+	return d.score, err
+}
+
+// fit returns the strictest level, starting from onlyEnums, at which text matches the shape.
+func (v *validator) fit(text []byte, s *linkedShape, isRanking bool) (strictness, score) {
+	for level := onlyEnums; level < invalid; level++ {
+		if score, err := v.checkAt(text, s, level, isRanking); err == nil {
+			return level, score
 		}
 	}
 	return invalid, score{}
+}
+
+// rank is like fit, but also tries allLimits.
+func (v *validator) rank(text []byte, s *linkedShape) (strictness, score) {
+	if s.isCostly { // the request hasn't paid for the patterns of a variant that its tag rules out
+		if level, score := v.fit(text, s, true); level != onlyEnums {
+			return level, score
+		}
+	}
+	exact, err := v.checkAt(text, s, allLimits, true)
+	if err == nil {
+		return allLimits, exact
+	}
+	level, score := v.fit(text, s, true)
+	if level == onlyEnums && err.isTooLarge {
+		level = undecided
+	}
+	return level, score
 }
 
 // RankVariants returns the indexes of the variants in the named shape's AnyOf that allow the
@@ -136,9 +164,10 @@ func (c *Checker) RankVariants(union []byte, shape string) []int {
 	r := jsonread.New(union)
 	found := nextType(&r)
 	var ranked []int
+	var v validator
 	for i, variant := range variants {
 		if variant.types.allows(found) || variant.types.allowsAsInteger(found, r) {
-			levels[i], scores[i] = variant.fit(union, allLimits, true)
+			levels[i], scores[i] = v.rank(union, variant)
 			ranked = append(ranked, i)
 		}
 	}
@@ -182,7 +211,8 @@ func (s *linkedShape) declares(name string) bool {
 // still read a date in an unusual format.
 func (c *Checker) CheckVariant(union []byte, shape string, index int) error {
 	variants := c.shape(shape).anyOf
-	own, ownScore := variants[index].fit(union, onlyEnums, false)
+	var v validator
+	own, ownScore := v.fit(union, variants[index], false)
 	if ownScore.respelled > 0 && c.RankVariants(union, shape)[0] != index {
 		return fmt.Errorf("%w: %w", ErrOtherVariant, wrongType(JSONInteger, JSONNumber))
 	}
@@ -190,8 +220,9 @@ func (c *Checker) CheckVariant(union []byte, shape string, index int) error {
 		return nil
 	}
 	for _, variant := range variants {
-		if other, _ := variant.fit(union, onlyEnums, false); other < own {
-			return fmt.Errorf("%w: %w", ErrOtherVariant, check(union, variants[index]))
+		if other, _ := v.fit(union, variant, false); other < own {
+			_, mismatch := v.checkAt(union, variants[index], onlyEnums, false)
+			return fmt.Errorf("%w: %w", ErrOtherVariant, mismatch)
 		}
 	}
 	return nil
@@ -200,5 +231,5 @@ func (c *Checker) CheckVariant(union []byte, shape string, index int) error {
 // isValidVariant reports whether a union satisfies the variant at index in the named shape's
 // AnyOf, including all of its limits.
 func (c *Checker) isValidVariant(union []byte, shape string, index int) bool {
-	return check(union, c.shape(shape).anyOf[index]) == nil
+	return new(validator).check(union, c.shape(shape).anyOf[index]) == nil
 }

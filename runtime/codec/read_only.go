@@ -80,7 +80,7 @@ func (g *gaps) list() (list []gap) {
 func (s *linkedShape) findGaps(text []byte) *gaps {
 	for _, level := range []strictness{onlyEnums, noLimits} {
 		d := newDecoder(text)
-		d.strictness, d.rankBudget = level, d.rereadBudget
+		d.strictness = level
 		d.isResponse, d.isRanking = true, true
 		if d.readValue(s, nil, reflect.Value{}, false) == nil && d.rankBudget >= 0 {
 			return d.score.gaps

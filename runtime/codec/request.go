@@ -14,6 +14,8 @@ type Request struct {
 	content Content    // see LastContent
 	err     error
 
+	validator validator
+
 	// decoded caches the last result of Content.As, whose shape is decodedShape.
 	decoded      any
 	decodedShape string

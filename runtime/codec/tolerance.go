@@ -61,8 +61,8 @@ func (s Shapes) tolerant() Shapes {
 
 // decodeCommit is decode for a commit or transaction. Only a body that deviates from the spec is
 // read twice.
-func decodeCommit(text []byte, shape *linkedShape, dest reflect.Value) *shapeError {
-	problem := decode(text, shape, dest)
+func (v *validator) decodeCommit(text []byte, shape *linkedShape, dest reflect.Value) *shapeError {
+	problem := v.decode(text, shape, dest)
 	if problem == nil {
 		return nil
 	}
@@ -71,7 +71,7 @@ func decodeCommit(text []byte, shape *linkedShape, dest reflect.Value) *shapeErr
 		return problem
 	}
 	dest.SetZero()
-	return decode(normal, shape, dest)
+	return v.decode(normal, shape, dest)
 }
 
 // object is a JSON object with undecoded values.

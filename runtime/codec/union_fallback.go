@@ -46,8 +46,9 @@ func NewFallback[T any](index int, function func(T) error) Fallback {
 // VisitFallback passes a union to the first fallback that has a function, is valid for the value
 // and holds it exactly. If there is none, it returns CallOrOther's error for the unhandled variant.
 func (c *Checker) VisitFallback(union []byte, shape, unhandled string, fallbacks ...Fallback) error {
+	var v validator
 	for _, fallback := range fallbacks {
-		if fallback.visit == nil || !c.isValidVariant(union, shape, fallback.index) {
+		if fallback.visit == nil || v.check(union, c.shape(shape).anyOf[fallback.index]) != nil {
 			continue
 		}
 		if called, err := fallback.visit(union); called {
@@ -60,7 +61,7 @@ func (c *Checker) VisitFallback(union []byte, shape, unhandled string, fallbacks
 // decodeExactly decodes a scalar into dest, and reports whether it succeeded without rounding.
 func decodeExactly(text []byte, dest reflect.Value) bool {
 	text = bytes.TrimSpace(text)
-	if string(text) == "null" || decode(text, nil, dest) != nil {
+	if string(text) == "null" || decode(text, dest) != nil {
 		return false
 	}
 	mayRound := dest.CanFloat() || dest.Kind() == reflect.Struct // a nested union may choose a float

@@ -67,7 +67,7 @@ func marshalField(field gotype.Field, value reflect.Value) ([]byte, error) {
 func UnmarshalWithFields[U any](text []byte, union *json.RawMessage, holder *U) error {
 	t, v := describeHolder(holder)
 	v.SetZero()
-	if err := decodeAs(text, nil, t.AsStruct(), v); err != nil {
+	if err := new(validator).decodeAs(text, nil, t.AsStruct(), v); err != nil {
 		return err
 	}
 	*union = bytes.Clone(bytes.TrimSpace(text))
@@ -112,7 +112,7 @@ func setWithFields[U any](holder *U, union *json.RawMessage, variant reflect.Val
 			continue
 		}
 		if property != nil {
-			if err := decode(property, nil, decoded); err != nil {
+			if err := decode(property, decoded); err != nil {
 				return err.within(field.Name)
 			}
 		}

@@ -61,7 +61,7 @@ func SetDiscriminator[U any](holder *U, union *json.RawMessage, m Mapping, varia
 	if i := t.FieldIndex([]byte(m.Property)); i >= 0 {
 		field := v.Field(t.Fields[i].Index)
 		field.SetZero() // a copy of the union may share a pointer
-		if err := decode(value, nil, field); err != nil {
+		if err := decode(value, field); err != nil {
 			return err.within(m.Property)
 		}
 	}

@@ -53,7 +53,7 @@ func decodeVariant(union []byte, pointer any, descriptions []Variant) error {
 	if mismatch != nil && !isUntagged(union, value.Type(), descriptions) {
 		return fmt.Errorf("%w than %T: %w", ErrOtherVariant, value.Interface(), mismatch)
 	}
-	if err := decode(union, nil, value); err != nil {
+	if err := decode(union, value); err != nil {
 		return err
 	}
 	return nil
@@ -70,7 +70,7 @@ func isUntagged(union []byte, t reflect.Type, descriptions []Variant) bool {
 		return r.Peek() == '"' && len(r.Text()) == 0
 	}
 	value := reflect.New(t).Elem()
-	if !slices.ContainsFunc(descriptions, hasEmptyTag) || decode(union, nil, value) != nil {
+	if !slices.ContainsFunc(descriptions, hasEmptyTag) || decode(union, value) != nil {
 		return false
 	}
 	text, err := jsoncodec.Marshal(value.Interface())

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"runtime"
 	"time"
 
 	"github.com/dlclark/regexp2/v2"
@@ -12,18 +13,14 @@ import (
 	"github.com/onceberg/onceberg/internal/wire/pattern"
 )
 
-// The limits for matching one string by backtracking.
-const (
-	maxMatchTime  = 2 * time.Second
-	maxMatchStack = 32 << 20 // bytes
-)
+// maxMatchStack limits the bytes for matching one string by backtracking.
+const maxMatchStack = 32 << 20
 
-// stepTime is roughly how long a step takes.
-const stepTime = 250 * time.Nanosecond
+// A match of at most shortText bytes that ends within shortTime needs no thread of its own.
+const shortText, shortTime = 1000, time.Millisecond
 
-// shortText is the longest string whose linear patterns aren't timed, so that a pause can't fail an
-// ordinary request.
-const shortText = 64
+// threads limits the matches that hold a thread, because a process crashes at 10,000 threads.
+var threads = make(chan struct{}, 1000)
 
 // foreign matches the syntax of Java and Python that regexp2 would read as plain characters.
 var foreign = regexp.MustCompile(`\\[hHRV]|&&\[|\{,\d`)
@@ -41,13 +38,9 @@ func (m *matcher) MatchString(text string) bool { return m.match(text) }
 func (v *validator) compilePattern(source string) (jsonschema.Regexp, error) {
 	if linear, err := pattern.Compile(source); err == nil {
 		return &matcher{source, func(text string) bool {
-			start := time.Now()
-			matches, limit := linear.Match([]byte(text), new(pattern.Spent))
+			matches, limit := linear.Match([]byte(text), v.patterns)
 			if limit != "" {
 				panic(exceeded(limit))
-			}
-			if len(text) > shortText {
-				v.spendBudget(int(time.Since(start) / stepTime))
 			}
 			return matches
 		}}, nil
@@ -61,16 +54,49 @@ func (v *validator) compilePattern(source string) (jsonschema.Regexp, error) {
 	if err != nil {
 		return nil, err //nolint:wrapcheck // the library names the pattern
 	}
-	compiled.MatchTimeout = maxMatchTime
 	return &matcher{source, func(text string) bool {
-		start := time.Now()
-		matches, err := compiled.MatchString(text)
+		matches, err := backtrack(compiled, text, v.patterns, threadTime)
 		if errors.Is(err, regexp2.ErrBacktrackingStackLimit) {
 			panic(exceeded(fmt.Sprintf("the limit for matching the pattern %s is %d MiB of memory", source, maxMatchStack>>20)))
 		} else if err != nil {
-			panic(exceeded(fmt.Sprintf("the limit for matching the pattern %s is %s", source, maxMatchTime)))
+			panic(exceeded(pattern.Limit(source)))
 		}
-		v.spendBudget(int(time.Since(start) / stepTime))
 		return matches
 	}}, nil
+}
+
+// backtrack matches text within the request's limit. Package regexp2 can stop only at a deadline, so a
+// match that spent that time waiting for a core starts over with a later one.
+func backtrack(compiled *regexp2.Regexp, text string, spent *pattern.Spent, clock func() time.Duration) (bool, error) {
+	if spent.IsExceeded() {
+		return false, regexp2.ErrMatchTimeout
+	}
+	// Most matches take less time than reading the thread's clock. After a slow one, this attempt
+	// would only double the work.
+	if len(text) <= shortText && !spent.HasOvertime() {
+		compiled.MatchTimeout = shortTime
+		start := time.Now()
+		matches, err := compiled.MatchString(text)
+		if ran := time.Since(start); err == nil && ran < shortTime {
+			spent.Add(len(text), ran)
+			return matches, nil
+		}
+	}
+	threads <- struct{}{}
+	runtime.LockOSThread()
+	defer func() { runtime.UnlockOSThread(); <-threads }()
+
+	left := spent.Left(len(text))
+	aim := left + left/4 // a run that falls just short would have to start over
+	for compiled.MatchTimeout = aim; ; {
+		start := clock()
+		matches, err := compiled.MatchString(text)
+		ran := clock() - start
+		if ran >= left || !errors.Is(err, regexp2.ErrMatchTimeout) {
+			spent.Add(len(text), ran)
+			return matches, err //nolint:wrapcheck // the caller describes the limit
+		}
+		// The timeout at most doubles, because the server may be idle by now.
+		compiled.MatchTimeout = time.Duration(float64(compiled.MatchTimeout) * min(2, float64(aim)/float64(ran)))
+	}
 }

@@ -8,9 +8,10 @@
 //     it doesn't constrain count as one value each.
 //   - A request may take 8,000,000 steps, plus 4 for each byte of its body.
 //   - A number may have 1,000 digits.
-//   - A pattern that needs backtracking may use 2 seconds and 32 MiB to match one string.
+//   - Patterns share the request's time limit, which docs/generator/specs.md describes. One that needs
+//     backtracking may use 32 MiB to match a string, and starts over if a busy server delays it.
 //
-// After such a pattern is matched, package regexp2 keeps a goroutine for three seconds. A test that
+// After such a pattern is matched, package regexp2 keeps a goroutine for a few seconds. A test that
 // uses testing/synctest or looks for leaked goroutines must end with regexp2.StopTimeoutClock.
 package residual
 
@@ -22,6 +23,7 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
 	"github.com/onceberg/onceberg/internal/wire/jsonread"
+	"github.com/onceberg/onceberg/internal/wire/pattern"
 )
 
 // maxSteps bounds the memory of one check, because the library may keep an error for each step.
@@ -41,11 +43,11 @@ type exceeded string
 // result. The validator panics if Verify rejects the schema.
 func Compile(
 	schema string, formats map[string]func(string) bool, isAbsent func(path []string) (possibly, certainly bool),
-) func(text []byte, requestSize, before int) (matches bool, limit string, after int) {
+) func(text []byte, requestSize, before int, patterns *pattern.Spent) (matches bool, limit string, after int) {
 	// A validator's hooks hold the state of one check. A sync.Pool would drop it, and compiling takes
 	// far longer than checking.
 	idle := make(chan *validator, maxIdle)
-	return func(text []byte, requestSize, before int) (matches bool, limit string, after int) {
+	return func(text []byte, requestSize, before int, patterns *pattern.Spent) (matches bool, limit string, after int) {
 		var v *validator
 		select {
 		case v = <-idle:
@@ -56,7 +58,7 @@ func Compile(
 			}
 		}
 		allowed := requestSteps + stepsPerByte*requestSize
-		v.budget = allowed - before
+		v.budget, v.patterns = allowed-before, patterns
 		matches, reached := v.check(text)
 		after = allowed - v.budget
 		select {
@@ -81,6 +83,8 @@ type validator struct {
 
 	steps  int // left for this check
 	budget int // the steps left for this request
+
+	patterns *pattern.Spent // by this request
 }
 
 func (v *validator) compile(text string) error {

@@ -88,7 +88,7 @@ func TestResidualLimits(t *testing.T) {
 		"request": {"List", wide, repeated("0", 20_000), "the limit for a request is 8000000 steps"},
 		"enum":    {"List", `{"not":{"enum":[1,2,3,4,5,6,7,8,9]}}`, repeated("1e9", 20_000), "the limit for a request"},
 		"number":  {"V", `{"not":{"minimum":1}}`, "1e999999999", "the limit for a number is 1000 digits"},
-		"time":    {"V", `{"not":{"pattern":"^(?!x)(a|aa)+\\1$"}}`, `"` + strings.Repeat("a", 90) + `!"`, "is 2s"},
+		"time":    {"V", `{"not":{"pattern":"^(?!x)(a|aa)+\\1$"}}`, `"` + strings.Repeat("a", 90) + `!"`, "is 1s, plus 500ms for each MB"},
 		"linear":  {"V", `{"not":{"pattern":"[a-z]{1,1000}@"}}`, `"` + strings.Repeat("a", 20_000_000) + `"`, "500ms for each MB"},
 		"memory":  {"V", `{"pattern":"^(?!x)(a|bc)*\\1$"}`, `"` + strings.Repeat("a", 2_000_000) + `"`, "the limit for matching the pattern"},
 	} {
