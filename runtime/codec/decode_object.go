@@ -32,7 +32,7 @@ func (d *decoder) readObject(s *linkedShape, t *gotype.Type, v reflect.Value) (s
 			return size, &shapeError{path: []string{string(name)}, problem: "is not allowed"}
 		}
 		if d.isRanking {
-			own += d.scoreProperty(s, i)
+			own = own.plus(d.scoreProperty(s, i))
 			readOnly = s.appendIfReadOnly(readOnly, name)
 		}
 		switch {

@@ -24,26 +24,50 @@ const (
 
 // score says how well a shape describes a value that it accepts.
 type score struct {
-	own      int // declared properties of the outermost objects
-	declared int // declared properties at any depth
-	nulls    int // properties accepted only because null counts as absent
-	ignored  int // properties accepted only by ignoring them
+	own, all tally // the properties of the outermost objects, and those at any depth
+	nulls    int   // properties accepted only because null counts as absent
+	ignored  int   // properties accepted only by ignoring them
 
 	respelled int // numbers such as 2.0 that were read as integers
 
 	gaps *gaps // only in a response
 }
 
+// tally counts properties.
+type tally struct {
+	values  int32 // declared and not null
+	cleared int32 // declared as nullable, and null
+	missed  int32 // not null, and undeclared in an object that declares others
+}
+
+func (t tally) plus(other tally) tally {
+	return tally{t.values + other.values, t.cleared + other.cleared, t.missed + other.missed}
+}
+
 func (s score) plus(other score) score {
 	return score{
-		s.own + other.own, s.declared + other.declared, s.nulls + other.nulls, s.ignored + other.ignored,
+		s.own.plus(other.own), s.all.plus(other.all), s.nulls + other.nulls, s.ignored + other.ignored,
 		s.respelled + other.respelled, s.gaps.join(other.gaps),
 	}
 }
 
-// compare returns a negative number if s is the better score.
+// compare returns a negative number if s is the better score. Values come before nulls, because
+// clients also send null for the properties of other variants.
 func (s score) compare(other score) int {
-	return cmp.Or(other.own-s.own, other.declared-s.declared, s.respelled-other.respelled, s.nulls-other.nulls, s.ignored-other.ignored)
+	return cmp.Or(
+		int(other.own.values-s.own.values), int(other.safelyCleared()-s.safelyCleared()),
+		int(other.all.values-s.all.values), int(other.all.cleared-s.all.cleared),
+		s.respelled-other.respelled, s.nulls-other.nulls, s.ignored-other.ignored,
+	)
+}
+
+// safelyCleared returns the number of nulls that outrank another variant's nested properties: the
+// outermost ones, unless this variant misses a nested value.
+func (s score) safelyCleared() int32 {
+	if s.all.missed > s.own.missed {
+		return 0
+	}
+	return s.own.cleared
 }
 
 // beats reports whether s is the better score. In a response, a variant that lacks nothing wins
@@ -58,20 +82,25 @@ func (s score) beats(other score) bool {
 	return s.gaps == nil
 }
 
-// scoreProperty adds the property whose value comes next to the score. index is its position in
-// object.properties, or -1. It returns 1 if the property counts as declared, or else 0.
-func (d *decoder) scoreProperty(object *linkedShape, index int) int {
-	switch {
+// scoreProperty adds the property whose value comes next to the score, and returns its tally. index
+// is its position in object.properties, or -1.
+func (d *decoder) scoreProperty(object *linkedShape, index int) (t tally) {
+	switch isNull := d.Peek() == 'n'; {
 	case index < 0 && object.open:
 	case index < 0:
 		d.score.ignored++
-	case d.Peek() == 'n' && !object.properties[index].shape.orAny().allowsNull():
-		d.score.nulls++
+		if !isNull && object.properties != nil {
+			t.missed = 1
+		}
+	case !isNull:
+		t.values = 1
+	case object.properties[index].shape.orAny().allowsNull():
+		t.cleared = 1
 	default:
-		d.score.declared++
-		return 1
+		d.score.nulls++
 	}
-	return 0
+	d.score.all = d.score.all.plus(t)
+	return t
 }
 
 // tryRemaining tries a union's remaining variants on the value just read, which begins at start,
