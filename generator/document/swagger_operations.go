@@ -141,6 +141,8 @@ func (c *swaggerConverter) convertParameter(p *Node, at Pointer) {
 	case hasStyles && v3.Value.Style != "":
 		p.Set("style", NewString(v3.Value.Style))
 		p.addMissingFields(NewObject("explode", NewBool(*v3.Value.Explode)))
+	case in == "formData" && format.Text == "tsv":
+		p.addMissingFields(NewObject("style", extension.TabDelimited, "explode", NewBool(false)))
 	case format.Text != "csv":
 		c.warn(format, at, "the list is one unchecked string in Go, because OpenAPI 3 has no style for the collectionFormat %q here; "+
 			"split it in your function, or use csv", format.Text)
@@ -203,10 +205,6 @@ func (c *swaggerConverter) convertForm(operation *Node, parameters []*Node, at P
 	} else if i := slices.IndexFunc(own, isOther); i >= 0 {
 		c.warn(parameters[0], at, "%s gets 415, because form parameters are read only from forms; "+
 			"declare the fields in a body parameter instead, or remove it from consumes", own[i])
-	}
-	if len(encoding.Fields) > 0 && slices.ContainsFunc(consumes, func(name string) bool { return media.Base(name) == media.Form }) {
-		c.warn(encoding.Fields[0].Value, at, "the form is url.Values in Go, and its lists are neither split nor checked; "+
-			"if clients repeat the field, set collectionFormat: multi")
 	}
 	form := NewObject("schema", NewObject("type", "object", "properties", fields, "required", required), "encoding", encoding)
 	return NewObject("required", NewBool(len(required.Items) > 0), "content", c.newContent(consumes, form))

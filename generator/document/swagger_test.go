@@ -192,7 +192,6 @@ func TestSwaggerMessagesNameTheLine(t *testing.T) {
 		inSwagger("parameters: [\n$ref: '#/parameters/a']", ""):                                                         `4: $ref "#/parameters/a" refers to a missing`,
 		inSwagger("parameters: [{name: a, in: body}, {name: b, in: body}]", ""):                                         "2: multiple body parameters",
 		inSwagger("", "produces: ["+strings.Repeat("a,", 101)+"]"):                                                      "4: produces must be a list of at most 100",
-		inSwagger("parameters: [\n{name: a, in: formData, type: array}]", ""):                                           "4: the form is url.Values in Go",
 		inSwagger("parameters: [{name: a, in: query, type: array,\n items: {type: array, collectionFormat: ssv}}]", ""): "4: the inner lists",
 		inSwagger("\nproduces: {a: b}", ""):                                                                             "4: produces must be a list",
 		inSwagger("responses: {200: {$ref: '#/definitions/A'}}", "definitions: {A: {type: object}}"):                    "4: the response has no body in Go",

@@ -101,7 +101,7 @@ func (s flatSchema) valuesWithCommas() (values []string) {
 	return slices.DeleteFunc(values, func(value string) bool { return !strings.Contains(value, ",") })
 }
 
-var separators = map[string]string{"spaceDelimited": " ", "pipeDelimited": "|"}
+var separators = map[string]string{"spaceDelimited": " ", "pipeDelimited": "|", extension.TabDelimited: "\t"}
 
 func (b *builder) newParameter(node *document.Node) Parameter {
 	in := node.Get("in").Str()
@@ -177,12 +177,45 @@ func (b *builder) parameterShape(p schemaAt, goType ParameterType) string {
 	return ""
 }
 
+// setForm sets op.FormAsValues and op.FormLists.
+func (b *builder) setForm(op *Operation, at document.Pointer) {
+	media := b.read.Lookup(at)
+	lists := map[string]Parameter{}
+	for name, encoding := range media.Get("encoding").Members() {
+		field := b.shapes.child(b.shapes.flatten(at.To("schema")), "properties", name)
+		if separator := fieldSeparator(encoding); separator != "" && slices.Contains(b.shapes.types(field), "array") {
+			lists[name] = Parameter{Separator: separator, Whole: b.shapes.child(field, "items").valuesWithCommas()}
+		}
+	}
+	op.FormAsValues = !b.isFlatForm(media, len(lists) > 0)
+	if !op.FormAsValues {
+		op.FormLists = lists
+	} else if len(lists) > 0 && !b.opts.TableOnly {
+		b.warn(at.To("encoding", slices.Min(slices.Collect(maps.Keys(lists)))),
+			"the form is url.Values in Go, and its lists are neither split nor checked; do both in your function")
+	}
+}
+
+// fieldSeparator returns the text between the elements of a form field's list, or "" if the field is
+// repeated or has another style.
+func fieldSeparator(encoding *document.Node) string {
+	style := cmp.Or(encoding.Get("style").Str(), "form")
+	switch {
+	case encoding.Get("explode").True():
+		return ""
+	case style == "form" && encoding.Has("explode"):
+		return ","
+	}
+	return separators[style]
+}
+
 // isFlatForm reports whether a struct can represent a form, which requires that all fields be
-// scalars or lists of scalars in the default encoding.
-func (b *builder) isFlatForm(media *document.Node) bool {
+// scalars or lists of scalars, in the default encoding or delimited.
+func (b *builder) isFlatForm(media *document.Node, hasDelimitedLists bool) bool {
 	for _, encoding := range media.Get("encoding").Members() {
 		for keyword, value := range encoding.Members() {
-			if !isDefaultEncoding(keyword, value) && !strings.HasPrefix(keyword, "x-") {
+			delimits := hasDelimitedLists && fieldSeparator(encoding) != "" && (keyword == "style" || keyword == "explode")
+			if !delimits && !isDefaultEncoding(keyword, value) && !strings.HasPrefix(keyword, "x-") {
 				return false
 			}
 		}

@@ -1,6 +1,8 @@
 package plan_test
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -49,7 +51,10 @@ func TestFormAsValues(t *testing.T) {
 	for media, want := range map[string]bool{
 		page: false,
 		page + ", encoding: {sort: {style: form, explode: true}}":                              false,
-		page + ", encoding: {sort: {explode: false}}":                                          true,
+		page + ", encoding: {sort: {explode: false}}":                                          false,
+		page + ", encoding: {sort: {style: pipeDelimited}, other: {explode: false}}":           false,
+		page + ", encoding: {sort: {style: deepObject}}":                                       true,
+		page + ", encoding: {other: {explode: false}}":                                         true,
 		"schema: {anyOf: [{properties: {a: {type: string}}}, {properties: {b: {enum: [x]}}}]}": false,
 		"schema: {properties: {f: {type: array, items: {type: object}}}}":                      true,
 		"schema: {allOf: [{type: object, properties: {f: {type: object}}}]}":                   true,
@@ -59,6 +64,17 @@ func TestFormAsValues(t *testing.T) {
 	} {
 		if op := planOperation(t, "requestBody: {content: {application/x-www-form-urlencoded: {"+media+"}}}"); op.FormAsValues != want {
 			t.Errorf("form with %s: FormAsValues = %t, want %t", media, op.FormAsValues, want)
+		}
+	}
+}
+
+func TestUnsplitFormListsWarn(t *testing.T) {
+	t.Parallel()
+	for other, want := range map[string]bool{"{type: string}": false, "{type: object}": true} {
+		p := mustBuild(t, post("requestBody: {content: {application/x-www-form-urlencoded: {encoding: {list: {explode: false}}, "+
+			"schema: {properties: {list: {type: array, items: {type: string}}, other: "+other+"}}}}}, responses: {'200': {description: d}}"), plan.Options{})
+		if got := strings.Contains(fmt.Sprint(p.Warnings), "neither split nor checked"); got != want {
+			t.Errorf("form with %s: got the warnings %v", other, p.Warnings)
 		}
 	}
 }

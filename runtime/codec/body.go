@@ -184,7 +184,7 @@ func (c Content) decode(shapeName string, dest reflect.Value) {
 		isOpaque = !c.mayBeJSON()
 		dest.SetBytes(c.text)
 	case c.mediaType == formType:
-		c.request.fail(v.decodeForm(utf8Form(c.text, c.request.http.Header.Get("Content-Type")), shape, dest))
+		c.request.fail(c.request.decodeForm(utf8Form(c.text, c.request.http.Header.Get("Content-Type")), shape, dest))
 	case dest.Type() == reflect.TypeFor[json.RawMessage]():
 		dest.SetBytes(c.text)
 		c.request.fail(invalidBody(v.check(c.text, shape)))

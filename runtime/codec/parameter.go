@@ -144,10 +144,16 @@ func (p *Parameter) queryTexts(isList bool) []string {
 		return nil
 	case !isList || len(texts) != 1 || p.separator == "":
 		return texts
-	case p.separator != ",": // clients also encode the spaces and pipes between elements
-		return strings.Split(texts[0], p.separator)
 	}
-	for pair := range strings.SplitSeq(p.rawQuery(), "&") {
+	return p.split(texts[0], p.rawQuery())
+}
+
+// split returns the elements of a delimited list. encoded is the query or form that text came from.
+func (p *Parameter) split(text, encoded string) []string {
+	if p.separator != "," { // clients also encode the spaces and pipes between elements
+		return strings.Split(text, p.separator)
+	}
+	for pair := range strings.SplitSeq(encoded, "&") {
 		key, value, _ := strings.Cut(pair, "=")
 		if decoded, err := url.QueryUnescape(key); err == nil && decoded == p.name {
 			return splitEncoded(value, url.QueryUnescape)

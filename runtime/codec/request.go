@@ -22,6 +22,7 @@ type Request struct {
 
 	allowsSemicolons bool
 	opaqueRanges     []string
+	formLists        []Parameter // see SplitField
 	inIcebergSpec    bool
 }
 
@@ -34,6 +35,12 @@ func NewRequest(r *http.Request, checker *Checker) *Request {
 // with allowReserved. Such a query is otherwise rejected, because some proxies treat ";" as a
 // separator.
 func (r *Request) AllowSemicolons() { r.allowsSemicolons = true }
+
+// SplitField declares that a single form field holds all of a list's elements. Parameter.SplitDecoded
+// describes encoded commas and whole.
+func (r *Request) SplitField(name, separator string, whole ...string) {
+	r.formLists = append(r.formLists, Parameter{name: name, separator: separator, splitsDecoded: separator == ",", whole: whole})
+}
 
 // DeclareOpaque declares that the spec describes bodies in these media ranges, such as */*, as
 // files. Their content is not inspected, even if it happens to be JSON.

@@ -49,6 +49,20 @@ func (w *requestWriter) write(method, path string, item *document.Node) bool {
 	return w.writeBody(mediaType.Name, mediaType.Value.Get("schema"), body.Get("content"))
 }
 
+// joinLists joins the values of each form field with "explode: false". It returns false if the result
+// would be ambiguous.
+func joinLists(entries url.Values, encodings *document.Node) bool {
+	for name, encoding := range encodings.Members() {
+		if texts := entries[name]; texts != nil && encoding.Has("explode") && !encoding.Get("explode").True() {
+			if slices.ContainsFunc(texts, func(text string) bool { return text == "" || strings.ContainsAny(text, ", ") }) {
+				return false
+			}
+			entries.Set(name, strings.Join(texts, ","))
+		}
+	}
+	return true
+}
+
 func (w *requestWriter) writeBody(mediaType string, schema, content *document.Node) bool {
 	var check func(received json.RawMessage) string
 	mediaType = strings.Replace(mediaType, "*", "gif", 1)
@@ -63,7 +77,7 @@ func (w *requestWriter) writeBody(mediaType string, schema, content *document.No
 	case mediaType == "application/x-www-form-urlencoded":
 		value := normalize(withoutUnknown(w.values.draw(w.t, schema, 0)))
 		entries := url.Values{}
-		if !addEntries(entries, "", value) {
+		if !addEntries(entries, "", value) || !joinLists(entries, content.At(mediaType, "encoding")) {
 			return false
 		}
 		w.Body, check = []byte(entries.Encode()), newTextCheck(value, normalize(entries))

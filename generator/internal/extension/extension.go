@@ -28,6 +28,9 @@ const (
 // SplitDecoded marks a list parameter whose clients may encode the separating commas, as in Swagger's csv.
 const SplitDecoded = "x-onceberg-split-decoded"
 
+// TabDelimited is the style of a Swagger form's tsv list, for which OpenAPI 3 has none.
+const TabDelimited = "x-onceberg-tab-delimited"
+
 // Class holds the x-class of a Swagger schema, which is its discriminator value in go-swagger.
 const Class = "x-onceberg-class"
 

@@ -14,6 +14,20 @@ paths:
         - {name: each, in: query, type: array, items: {type: string}, collectionFormat: multi}
         - {name: wait, in: query, type: string, format: duration}
       responses: {"200": {description: The lists, schema: {type: string}}}
+  /forms:
+    post:
+      operationId: form
+      consumes: [application/x-www-form-urlencoded]
+      parameters:
+        - {name: note, in: formData, type: string}
+        - {name: tags, in: formData, type: array, items: {type: string}}
+        - {name: sort, in: formData, type: array, items: {$ref: "#/definitions/Sort"}}
+        - {name: ids, in: formData, type: array, items: {type: integer}, minItems: 2, uniqueItems: true, allowEmptyValue: true}
+        - {name: words, in: formData, type: array, items: {type: string}, collectionFormat: ssv, minItems: 1}
+        - {name: columns, in: formData, type: array, items: {type: integer}, collectionFormat: tsv}
+        - {name: flags, in: formData, type: array, items: {type: boolean}, collectionFormat: pipes}
+        - {name: each, in: formData, type: array, items: {type: string}, collectionFormat: multi}
+      responses: {"200": {description: The form, schema: {}}}
   /payments:
     post:
       operationId: pay

@@ -2,6 +2,7 @@ package generated
 
 import (
 	"context"
+	"encoding/json"
 	"slices"
 	"strings"
 	"testing"
@@ -37,6 +38,33 @@ func TestLists(t *testing.T) {
 		"1?wait=soon":                  "must have the format duration",
 	} {
 		post(t, api, "/lists/"+target, "", "", want)
+	}
+}
+
+func TestFormLists(t *testing.T) {
+	api := API{Form: func(_ context.Context, in FormInput) (json.RawMessage, error) { return json.Marshal(in.Body) }}
+	for body, want := range map[string]string{
+		"note=a,b":             `{"note":"a,b"}`,
+		"tags=a%2Cb":           `{"tags":["a","b"]}`,
+		"tags=a,b%2Cc":         `{"tags":["a","b,c"]}`,
+		"tags=Doe%2C+Jane":     `{"tags":["Doe, Jane"]}`,
+		"tags=a%2Cb&tags=c":    `{"tags":["a,b","c"]}`,
+		"tags=":                `{"tags":[]}`,
+		"sort=id%2Cname%2Casc": `{"sort":["id","name,asc"]}`,
+		"sort=id%2Csize":       "must be one of",
+		"ids=1%2C2":            `{"ids":[1,2]}`,
+		"ids=1&ids=2":          `{"ids":[1,2]}`,
+		"ids=":                 `{"ids":null}`,
+		"ids=1":                "must have at least 2 elements",
+		"ids=1,1":              "must not contain duplicate elements",
+		"ids=1,x":              "/ids/1 must be an integer",
+		"words=a+b%20c,d":      `{"words":["a","b","c,d"]}`,
+		"words=":               "must have at least 1 element",
+		"columns=1%092":        `{"columns":[1,2]}`,
+		"flags=true%7Cfalse":   `{"flags":[true,false]}`,
+		"each=a,b":             `{"each":["a,b"]}`,
+	} {
+		post(t, api, "/forms", "Content-Type: application/x-www-form-urlencoded", body, want)
 	}
 }
 
