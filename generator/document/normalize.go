@@ -110,6 +110,9 @@ func convertToNumber(n *Node) {
 }
 
 func normalizeSchema(n *Node) {
+	if list := n.Get("type").Elements(); len(list) == 1 {
+		n.Set("type", list[0])
+	}
 	types := n.Get("type").Strings()
 	allowsNumbers := slices.Contains(types, "integer") || slices.Contains(types, "number")
 	if allowsNumbers && !slices.Contains(types, "string") {

@@ -155,8 +155,7 @@ func unwrapReference(p document.Pointer, n *document.Node) {
 var wrapperKeywords = []string{"allOf", "nullable", "deprecated", "default", "readOnly", "writeOnly", "title"}
 
 // normalizeKeywords canonicalizes equivalent keywords so that Compare doesn't report them as
-// changes. It removes false booleans, turns a single-value enum into a const, and unwraps a list of
-// one type.
+// changes. It removes false booleans, and turns a single-value enum into a const.
 func normalizeKeywords(_ document.Pointer, n *document.Node) {
 	n.Delete("x-go-name")
 	if n.Get("in").Str() == "header" && n.Has("name") { // header names are case-insensitive
@@ -164,9 +163,6 @@ func normalizeKeywords(_ document.Pointer, n *document.Node) {
 	}
 	if n.Get("type").Str() == "http" { // so are authentication schemes
 		n.Set("scheme", document.NewString(strings.ToLower(n.Get("scheme").Str())))
-	}
-	if types := n.Get("type").Elements(); len(types) == 1 {
-		n.Set("type", types[0])
 	}
 	for _, name := range []string{"required", "nullable", "deprecated"} {
 		if value := n.Get(name); value != nil && value.Kind == document.Bool && !value.True() {

@@ -107,6 +107,10 @@ func TestEquivalentSchemas(t *testing.T) {
 		"an object":             {old: url, new: "{@A}", newComponents: "A: " + url},
 		"a wrapper":             {old: url, new: "{description: text, allOf: [{@A}]}", newComponents: "A: " + url},
 		"a conditional":         {old: conditional, new: "{@A}", newComponents: "A: " + conditional},
+		"a list in a condition": {
+			old: "{type: object, properties: {a: " + text + "}, not: {required: [b], properties: {b: {type: integer, minimum: 1}}}}",
+			new: "{type: object, properties: {a: " + text + "}, not: {required: [b], properties: {b: {type: [integer], minimum: 1}}}}",
+		},
 		"a nullable": {
 			old: "{type: [string, 'null'], maxLength: 9}", new: "{anyOf: [{@A}, {type: 'null'}]}", newComponents: "A: " + text,
 		},
