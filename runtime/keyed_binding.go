@@ -29,8 +29,7 @@ func (op *Operation) sentKeys(header http.Header) []string {
 	if first := withoutRepeats(compact, ","); first != compact && len(first) >= secretname.MinTokenLength {
 		key = first
 	}
-	isInvalid := op.CheckKey != nil && op.CheckKey(key) != nil && op.CheckKey(strings.Trim(key, `"`)) != nil
-	if key == joined || isInvalid { // the spec's keys may be lists
+	if key == joined || op.keyError(strings.Trim(key, `"`), key) != nil { // the spec's keys may be lists
 		return values
 	}
 	return []string{key}
@@ -57,14 +56,25 @@ func recordKey(r *http.Request, op *Operation, values []string, anyVersion bool)
 	if key == "" {
 		return "", Errorf(http.StatusBadRequest, "", "%s must not be empty", op.KeyHeader)
 	}
-	// The spec's pattern may include the quotes, so accept either form.
-	if err := op.CheckKey(key); err != nil && op.CheckKey(values[0]) != nil {
+	if err := op.keyError(key, values[0]); err != nil {
 		return "", Errorf(http.StatusBadRequest, "", "%s is invalid: %v", op.KeyHeader, err)
 	}
 	if id, err := parseKey(op.KeyHeader, []string{key}, true); err == nil {
 		return id, nil
 	}
 	return binding.DeriveKey(Principal(r.Context()), key), nil
+}
+
+// keyError checks a key against the spec, whose pattern may include the quotes that it was sent with.
+func (op *Operation) keyError(key, sent string) error {
+	if op.CheckKey == nil {
+		return nil
+	}
+	err := op.CheckKey(key)
+	if err != nil && sent != key && op.CheckKey(sent) == nil {
+		return nil
+	}
+	return err
 }
 
 // quotedKey matches an RFC 8941 string, the key format of the IETF draft.
