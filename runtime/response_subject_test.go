@@ -52,7 +52,7 @@ func TestUnknownOutcomeNamesItsTables(t *testing.T) {
 					case test.fault == "error":
 						runtime.WriteError(w, r.WithContext(runtime.WithLogger(r.Context(), slog.New(slog.NewTextHandler(log, nil)))), errors.New("lost"))
 					case test.fault == "timeout":
-						time.Sleep(time.Minute)
+						<-time.After(time.Minute)
 					default:
 						w.WriteHeader(http.StatusNoContent)
 					}

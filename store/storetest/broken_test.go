@@ -81,7 +81,7 @@ func checkThenWrite(ctx context.Context, r *reference, key string, token store.T
 	if record, err := r.Load(ctx, key); err != nil || record.Token != token {
 		return store.ErrLeaseLost
 	}
-	time.Sleep(roundTrip)
+	<-time.After(roundTrip)
 	if record, err := r.Load(ctx, key); err == nil {
 		token = record.Token
 	}
@@ -152,7 +152,7 @@ var brokenStores = map[string]brokenStore{
 			if _, err := r.Load(ctx, key); err == nil {
 				return 0, nil
 			}
-			time.Sleep(roundTrip)
+			<-time.After(roundTrip)
 			if record, err := r.Load(ctx, key); err == nil {
 				return 1, r.Release(ctx, key, record.Token)
 			}
