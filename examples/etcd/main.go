@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"sync"
 	"time"
 
 	"github.com/labstack/echo/v4"
@@ -48,10 +47,8 @@ func serve(address string, records *etcdstore.Store) error {
 		return err
 	}
 	ctx, stop := context.WithCancel(context.Background())
-	var purging sync.WaitGroup
-	purging.Go(func() { purger.Run(ctx) })
-	defer purging.Wait()
 	defer stop()
+	go purger.Run(ctx)
 
 	e := echo.New()
 	e.HideBanner = true

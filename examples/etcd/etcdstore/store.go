@@ -4,6 +4,7 @@ package etcdstore
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"path"
 	"sync/atomic"
@@ -46,7 +47,7 @@ func (s *Store) Reserve(ctx context.Context, claim store.Claim) (store.Reservati
 	return got, err
 }
 
-// reserve also returns the reservation that it took over, if any.
+// reserve also returns the reservation that it took over, if any. After an error, ignore both.
 func (s *Store) reserve(ctx context.Context, c store.Claim, inTx bool) (got store.Reservation, lost *row, err error) {
 	err = s.update(ctx, c.Key, &tx{}, func(old *row) (*row, error) {
 		now := s.now()
@@ -70,10 +71,7 @@ func (s *Store) reserve(ctx context.Context, c store.Claim, inTx bool) (got stor
 		got = store.Reservation{Acquired: true, TakenOver: next.TakenOver}
 		return next, nil
 	})
-	if err != nil {
-		return store.Reservation{}, nil, err
-	}
-	return got, lost, nil
+	return got, lost, err
 }
 
 func (r *row) isHeldBy(token store.Token) bool { return r != nil && r.Token == token && !r.Final() }
@@ -141,21 +139,26 @@ func (s *Store) replace(ctx context.Context, key string, token store.Token, chan
 
 // PurgeExpired implements store.Store. It reads only the index entries that have expired.
 func (s *Store) PurgeExpired(ctx context.Context, limit int) (n int, err error) {
-	end := etcd.WithRange(s.indexKey(s.now().Add(1), ""))
-	got, err := s.do(ctx, etcd.OpGet(s.prefix+"expiry/", end, etcd.WithLimit(int64(limit))))
-	if err != nil {
-		return 0, err
-	}
-	for _, entry := range got.Get().Kvs {
-		// A record and its entry are written together, so they have the same revision.
-		key := s.recordKey(path.Base(string(entry.Key)))
-		deletes := []etcd.Op{etcd.OpDelete(key), etcd.OpDelete(string(entry.Key))}
-		done, err := s.do(ctx, etcd.OpTxn([]etcd.Cmp{unchanged(key, entry.ModRevision)}, deletes, nil))
-		if err != nil {
+	from, end := s.prefix+"expiry/", etcd.WithRange(s.indexKey(s.now().Add(1), ""))
+	for n < limit {
+		got, err := s.do(ctx, etcd.OpGet(from, end, etcd.WithLimit(int64(min(limit-n, 100)))))
+		if err != nil || len(got.Get().Kvs) == 0 {
 			return n, err
 		}
-		if done.Txn().Succeeded {
-			n++
+		var batch []etcd.Op
+		for _, entry := range got.Get().Kvs { // a record and its entry have the same revision
+			key := s.recordKey(path.Base(string(entry.Key)))
+			deletes := []etcd.Op{etcd.OpDelete(key), etcd.OpDelete(string(entry.Key))}
+			batch = append(batch, etcd.OpTxn([]etcd.Cmp{unchanged(key, entry.ModRevision)}, deletes, nil))
+			from = string(entry.Key) + "\x00"
+		}
+		if got, err = s.do(ctx, etcd.OpTxn(nil, batch, nil)); err != nil {
+			return n, err
+		}
+		for _, result := range got.Txn().Responses {
+			if result.GetResponseTxn().Succeeded {
+				n++
+			}
 		}
 	}
 	return n, nil
@@ -187,7 +190,6 @@ func (s *Store) update(ctx context.Context, key string, t *tx, change func(*row)
 			old = stored
 			old.LeaseExpired = !old.Final() && !now.Before(old.LeaseExpiresAt)
 		}
-
 		next, err := change(old)
 		if err != nil || next == old {
 			return err
@@ -196,7 +198,8 @@ func (s *Store) update(ctx context.Context, key string, t *tx, change func(*row)
 		if err != nil {
 			return err
 		}
-		if done, err := s.commit(ctx, t, []etcd.Cmp{unchanged(s.recordKey(key), revision)}, writes); done || err != nil {
+		err = s.commit(ctx, t, []etcd.Cmp{unchanged(s.recordKey(key), revision)}, writes...)
+		if t.writes != nil || !errors.Is(err, errConflict) { // a mutation starts over in run
 			return err
 		}
 	}

@@ -4,9 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
+	"math/rand/v2"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	etcd "go.etcd.io/etcd/client/v3"
 
 	"github.com/onceberg/onceberg/store"
@@ -60,7 +61,7 @@ func (s *Store) Transact(ctx context.Context, claim store.Claim, mutation store.
 		claim.Lease = max(claim.Lease, time.Until(deadline))
 	}
 	got, lost, err := s.reserve(ctx, claim, true)
-	if !got.Acquired {
+	if err != nil || !got.Acquired {
 		return got.Existing, err
 	}
 	isFinal := false
@@ -94,37 +95,37 @@ func (s *Store) RunInTransaction(ctx context.Context, mutation func(context.Cont
 		if err := mutation(ctx); err != nil {
 			return err
 		}
-		_, err := s.commit(ctx, t, nil, nil)
-		return err
+		return s.commit(ctx, t, nil)
 	})
 }
 
 // run calls attempt with a new transaction until it has no conflict, at most 10 times.
-func run(ctx context.Context, attempt func(context.Context, *tx) error) (err error) {
-	for range 10 {
+func run(ctx context.Context, attempt func(context.Context, *tx) error) error {
+	for n := 1; ; n++ {
 		t := &tx{writes: map[string]string{}}
-		if err = attempt(context.WithValue(ctx, txKey{}, t), t); !errors.Is(err, errConflict) {
-			break
+		if err := attempt(context.WithValue(ctx, txKey{}, t), t); n == 10 || !errors.Is(err, errConflict) {
+			return err
+		}
+		select {
+		case <-time.After(rand.N(4 * time.Millisecond << n)):
+		case <-ctx.Done(): // the next attempt fails
 		}
 	}
-	return err
 }
 
-// commit applies t's writes and ops in one etcd transaction. It returns errConflict if t's reads are
-// stale, and otherwise reports whether conditions held.
-func (s *Store) commit(ctx context.Context, t *tx, conditions []etcd.Cmp, ops []etcd.Op) (bool, error) {
+// commit applies t's writes and ops in one etcd transaction, or returns errConflict.
+func (s *Store) commit(ctx context.Context, t *tx, conditions []etcd.Cmp, ops ...etcd.Op) error {
 	for key, value := range t.writes {
 		ops = append(ops, etcd.OpPut(s.prefix+"data/"+key, value))
 	}
-	checkReads := []etcd.Op{etcd.OpTxn(t.reads, nil, nil)}
-	got, err := s.do(ctx, etcd.OpTxn(slices.Concat(t.reads, conditions), ops, checkReads))
+	got, err := s.do(ctx, etcd.OpTxn(append(conditions, t.reads...), ops, nil))
 	switch {
+	case errors.Is(err, rpctypes.ErrTooManyOps), errors.Is(err, rpctypes.ErrRequestTooLarge):
+		return fmt.Errorf("%w: %w", store.ErrRefused, err)
 	case err != nil && t.writes != nil: // etcd may have committed the mutation anyway
-		return false, fmt.Errorf("%w: %w", store.ErrUnknownOutcome, err)
-	case err != nil:
-		return false, err
-	case !got.Txn().Succeeded && !got.Txn().Responses[0].GetResponseTxn().Succeeded:
-		return false, errConflict
+		return fmt.Errorf("%w: %w", store.ErrUnknownOutcome, err)
+	case err == nil && !got.Txn().Succeeded:
+		return errConflict
 	}
-	return got.Txn().Succeeded, nil
+	return err
 }
