@@ -151,7 +151,7 @@ func TestColumnID(t *testing.T) {
 		var lookups sync.WaitGroup // a Table is safe for concurrent use
 		for name, want := range test.ids {
 			lookups.Go(func() {
-				if got, err := table.ColumnID(name); got != want || err != nil {
+				if got, err := table.ColumnID(name); got != int64(want) || err != nil {
 					t.Errorf("ColumnID(%q) = %d, %v; want %d", name, got, err, want)
 				}
 			})

@@ -91,7 +91,10 @@ func (t *Table) ETag() string { return t.engine.ETag(tables.AllSnapshots) }
 //
 // It returns an error if the name is missing or ambiguous, which a schema change can cause. Fail the
 // request in that case, rather than omit the filter.
-func (t *Table) ColumnID(name string) (int, error) { return t.engine.ColumnID(name) }
+func (t *Table) ColumnID(name string) (int64, error) {
+	id, err := t.engine.ColumnID(name)
+	return int64(id), err
+}
 
 // Size estimates the table's memory use in bytes, for enforcing a cache limit.
 func (t *Table) Size() int { return int(t.engine.Size()) }
