@@ -38,10 +38,15 @@ type tally struct {
 	values  int32 // declared and not null
 	cleared int32 // declared as nullable, and null
 	missed  int32 // not null, and undeclared in an object that declares others
+
+	requiredValues, requiredCleared int32 // those of values and cleared that are required
 }
 
 func (t tally) plus(other tally) tally {
-	return tally{t.values + other.values, t.cleared + other.cleared, t.missed + other.missed}
+	return tally{
+		t.values + other.values, t.cleared + other.cleared, t.missed + other.missed,
+		t.requiredValues + other.requiredValues, t.requiredCleared + other.requiredCleared,
+	}
 }
 
 func (s score) plus(other score) score {
@@ -56,9 +61,17 @@ func (s score) plus(other score) score {
 func (s score) compare(other score) int {
 	return cmp.Or(
 		int(other.own.values-s.own.values), int(other.safelyCleared()-s.safelyCleared()),
-		int(other.all.values-s.all.values), int(other.all.cleared-s.all.cleared),
+		int(other.all.values-s.all.values), int(other.all.cleared-s.all.cleared), s.all.compareRequired(other.all),
 		s.respelled-other.respelled, s.nulls-other.nulls, s.ignored-other.ignored,
 	)
+}
+
+// compareRequired prefers the variant that requires a value to one that requires a null.
+func (t tally) compareRequired(other tally) int {
+	if t.requiredCleared == 0 && other.requiredCleared == 0 {
+		return 0
+	}
+	return int(other.requiredValues - t.requiredValues)
 }
 
 // safelyCleared returns the number of nulls that outrank another variant's nested properties: the
@@ -98,6 +111,9 @@ func (d *decoder) scoreProperty(object *linkedShape, index int) (t tally) {
 		t.cleared = 1
 	default:
 		d.score.nulls++
+	}
+	if index < object.required {
+		t.requiredValues, t.requiredCleared = t.values, t.cleared
 	}
 	d.score.all = d.score.all.plus(t)
 	return t

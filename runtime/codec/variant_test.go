@@ -19,6 +19,10 @@ func TestNullDoesNotOutrankAValue(t *testing.T) {
 		"source":  {AnyOf: []string{"link", "upload"}},
 		"outer":   {AnyOf: []string{"link", "source"}},
 
+		"needs url":  {Types: codec.JSONObject, Members: map[string]string{"url": "string?", "file": "string?"}, Required: []string{"url"}},
+		"needs file": {Types: codec.JSONObject, Members: map[string]string{"url": "string?", "file": "string?"}, Required: []string{"file"}},
+		"both":       {AnyOf: []string{"needs url", "needs file"}},
+
 		"in link":   object(map[string]string{"source": "link", "expires": "string?"}),
 		"in upload": object(map[string]string{"source": "upload"}),
 		"in any":    object(map[string]string{"source": "object", "expires": "string?"}),
@@ -35,6 +39,10 @@ func TestNullDoesNotOutrankAValue(t *testing.T) {
 		{"source", `{"file":null}`, 1},
 		{"source", `{"file":null,"unknown":1}`, 1},
 		{"source", `{"url":null,"file":null}`, 0},
+		{"both", `{"url":null,"file":"f"}`, 1},
+		{"both", `{"url":"u","file":null}`, 0},
+		{"both", `{"url":"u","file":"f"}`, 0},
+		{"both", `{"file":null}`, 1},
 		{"outer", `{"url":null,"title":null,"file":"f"}`, 1},
 		{"nested", `{"source":{"url":null,"title":null,"file":"f"}}`, 1},
 		{"nested", `{"source":{"file":"f"},"expires":null}`, 1},
