@@ -21,7 +21,7 @@ import (
 func (x *exchange) runKeylessCommit(ctx context.Context) error {
 	x.commit = x.recovery().IdentifyCommit(x.commitTarget())
 	if response := x.progress.response; response != nil {
-		response.subject.Store(&subject{x.state.body, Principal(ctx)})
+		response.commitBody.Store(new(x.state.body))
 	}
 	// In another request's transaction, a store call could wait for that transaction's connection.
 	if x.g.marks != nil && x.commit.Key != "" && !isInTransaction(ctx) {

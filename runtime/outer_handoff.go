@@ -38,8 +38,8 @@ type pendingResponse struct {
 	// isRunning is true once a keyed request outlives a disconnect. Until then it must be canceled, or
 	// an abandoned drop could be applied much later.
 	isRunning atomic.Bool
-	// subject is set once a keyless commit runs, in case the outer layer has to report its timeout.
-	subject atomic.Pointer[subject]
+	// commitBody is set once a keyless commit runs, in case the outer layer has to report its timeout.
+	commitBody atomic.Pointer[[]byte]
 
 	mu      sync.Mutex
 	state   holdState

@@ -99,8 +99,8 @@ func (x *exchange) report(reason string, status int, e *Error, level slog.Level)
 		logError(x.r, x.g.cfg.Logger, level, x.state, e)
 	case e == nil:
 		x.observe(EventCorrected)
-		x.log().LogAttrs(x.r.Context(), slog.LevelInfo, "response replaced by a success",
-			slog.String("method", x.r.Method), slog.Int("status", status), slog.String("rule", reason))
+		attrs := []slog.Attr{slog.String("method", x.r.Method), slog.Int("status", status), slog.String("rule", reason)}
+		x.log().LogAttrs(x.r.Context(), slog.LevelInfo, "response replaced by a success", append(attrs, x.state.subjectAttrs(x.r, status)...)...)
 	default:
 		if e.Type == TypeStateUnknown {
 			x.observe(EventUnknown)

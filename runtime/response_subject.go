@@ -17,12 +17,6 @@ import (
 // This file logs who sent a failed request and which tables it concerns. Without a key, nothing else
 // tells an operator what to check.
 
-// subject describes a request to a layer that has neither its body nor its principal.
-type subject struct {
-	body      []byte // may be only the beginning
-	principal string
-}
-
 // maxLoggedObjects limits the line for a large transaction.
 const maxLoggedObjects = 100
 
@@ -33,7 +27,7 @@ func (s *requestState) subjectAttrs(r *http.Request, status int) []slog.Attr {
 		return nil
 	}
 	attrs := []slog.Attr{slog.String("route", s.op.routeToLog(r))}
-	name := cmp.Or(s.latePrincipal.Name(), Principal(r.Context()), s.subject.principal)
+	name := cmp.Or(s.latePrincipal.Name(), Principal(r.Context()))
 	if name != "" && !identity.ContainsToken(name, r) {
 		attrs = append(attrs, slog.String("principal", logText(name)))
 	}
@@ -54,7 +48,7 @@ func (s *requestState) objectsInBody(r *http.Request) (paths []string) {
 	}
 	body := s.body
 	if body == nil {
-		body = s.subject.body
+		body = s.bodyToLog
 	}
 	body, _ = httpmsg.Decode(r.Header, nil, body, max(s.maxBody, admission.MaxAnonymousBody))
 	if standard.IsTransaction() {

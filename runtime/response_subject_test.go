@@ -34,8 +34,8 @@ func TestUnknownOutcomeNamesItsTables(t *testing.T) {
 		},
 		{"transaction", "/v1/transactions/commit", transaction, "error", "principal=alice " + both},
 		{"timeout", "/v1/transactions/commit", transaction, "timeout", "principal=alice " + both},
-		{"rejected resend", "/v1/transactions/commit", transaction, "revocation", `403 Forbidden" route="POST /v1/transactions/commit" ` + both},
-		{"large rejected resend", "/v1/transactions/commit", large, "revocation", `403 Forbidden" route="POST /v1/transactions/commit" ` + both},
+		{"rejected resend", "/v1/transactions/commit", transaction, "revocation", `403 Forbidden" route="POST /v1/transactions/commit" principal=alice ` + both},
+		{"large rejected resend", "/v1/transactions/commit", large, "revocation", `403 Forbidden" route="POST /v1/transactions/commit" principal=alice ` + both},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -59,11 +59,12 @@ func TestUnknownOutcomeNamesItsTables(t *testing.T) {
 				}))
 				isRevoked := false
 				var server http.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+					r = r.WithContext(runtime.WithPrincipal(r.Context(), "alice"))
 					if isRevoked {
 						w.WriteHeader(http.StatusForbidden)
 						return
 					}
-					guarded.ServeHTTP(w, r.WithContext(runtime.WithPrincipal(r.Context(), "alice")))
+					guarded.ServeHTTP(w, r)
 				})
 				server = runtime.Protect(withTimeout(server), guard)
 				send := func() { server.ServeHTTP(httptest.NewRecorder(), request{path: test.path, body: test.body}.http()) }

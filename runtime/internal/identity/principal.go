@@ -37,6 +37,15 @@ func WatchPrincipal(ctx context.Context) (context.Context, *Watch) {
 	return context.WithValue(ctx, principalWatchKey{}, watch), watch
 }
 
+// ShareWatch is like WatchPrincipal, but returns the Watch in ctx if there is one, so that it doesn't
+// hide the name from that Watch's owner.
+func ShareWatch(ctx context.Context) (context.Context, *Watch) {
+	if watch, ok := ctx.Value(principalWatchKey{}).(*Watch); ok {
+		return ctx, watch
+	}
+	return WatchPrincipal(ctx)
+}
+
 // Name returns the recorded principal, or "". w may be nil.
 func (w *Watch) Name() string {
 	if w != nil && w.seen.Load() != nil {
