@@ -287,6 +287,7 @@ type child struct {
 // section of the components.
 var maps = []string{
 	"operations", "components", "responses", "headers", "content", "properties", "patternProperties", "mapping", "flows", "scopes",
+	"encoding", "$defs", "dependentRequired", "dependentSchemas",
 }
 
 // variantLists are the fields whose values are lists of schemas in any order.

@@ -219,3 +219,17 @@ func TestChainOfReorderedUnions(t *testing.T) {
 		t.Errorf("want the lower maxLength in:\n%s", got)
 	}
 }
+
+// A field's name must not be taken for a harmless keyword.
+func TestChangedEncodingOfAField(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"ids", "tags", "deprecated"} {
+		form := func(encoding string) string {
+			body := "requestBody: {content: {application/x-www-form-urlencoded: {schema: SCHEMA, encoding: {" + encoding + "}}}}"
+			return withSchema(body, "{type: object, properties: {"+name+": {type: array, items: {type: string}}}}", "")
+		}
+		if got := alarms(compareWithoutCode(t, form(name+": {explode: false}"), form(""))); !strings.Contains(got, "encoding."+name) {
+			t.Errorf("want the encoding of %s in:\n%s", name, got)
+		}
+	}
+}

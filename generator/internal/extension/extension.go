@@ -29,7 +29,7 @@ const (
 const SplitDecoded = "x-onceberg-split-decoded"
 
 // TabDelimited is the style of a Swagger form's tsv list, for which OpenAPI 3 has none.
-const TabDelimited = "x-onceberg-tab-delimited"
+const TabDelimited = "tabDelimited"
 
 // Class holds the x-class of a Swagger schema, which is its discriminator value in go-swagger.
 const Class = "x-onceberg-class"
