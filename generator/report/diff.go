@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net/textproto"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -92,7 +93,10 @@ func normalized(a *generator.Analysis) *document.Document {
 	spec.WalkSchemas(unwrapReference)
 	spec.WalkStructure(normalizeKeywords)
 	done := map[*document.Node]bool{}
-	spec.WalkSchemas(func(_ document.Pointer, n *document.Node) { hoistRequired(spec, n, done) })
+	spec.WalkSchemas(func(_ document.Pointer, n *document.Node) {
+		hoistRequired(spec, n, done)
+		mapVariants(n)
+	})
 	return spec
 }
 
@@ -172,6 +176,20 @@ func normalizeKeywords(_ document.Pointer, n *document.Node) {
 	if values := n.Get("enum").Elements(); len(values) == 1 && !n.Has("const") {
 		n.Set("const", values[0])
 		n.Delete("enum")
+	}
+}
+
+// mapVariants adds a discriminator's implicit values to its mapping, because a variant loses its
+// value when it moves inline.
+func mapVariants(n *document.Node) {
+	mapping := cmp.Or(n.At("discriminator", "mapping"), document.NewObject())
+	for _, variant := range slices.Concat(n.Get("oneOf").Elements(), n.Get("anyOf").Elements()) {
+		ref, ok := variant.Ref()
+		isMapped := func(f document.Field) bool { return path.Base(f.Value.Str()) == ref.Last() }
+		if ok && n.Get("discriminator").Has("propertyName") && !slices.ContainsFunc(mapping.Fields, isMapped) {
+			mapping.Set(ref.Last(), variant.Get("$ref"))
+			n.Get("discriminator").Set("mapping", mapping)
+		}
 	}
 }
 

@@ -161,9 +161,32 @@ func TestEquivalentSchemas(t *testing.T) {
 // A value with both properties matches both variants of an anyOf, and Visit chooses the first.
 func TestReorderedOverlappingVariants(t *testing.T) {
 	t.Parallel()
+	const link, upload = "{type: object, required: [a], properties: {a: {type: [string, 'null']}}}", "{type: object, required: [b], properties: {b: {type: [string, 'null']}}}"
+	for _, c := range []struct{ list, a, b string }{
+		{"{anyOf: [%s, %s]}", url, file},
+		{"{oneOf: [%s, %s]}", link, upload}, // both may be null
+		{"{oneOf: [" + url + ", " + file + ", %s, %s]}", "{type: string, pattern: '^[a-z]+$'}", "{type: string, maxLength: 9}"},
+	} {
+		components := "A: " + c.a + ", B: " + c.b
+		d := compare(t, withSchema(inBody, fmt.Sprintf(c.list, "{@A}", "{@B}"), components), withSchema(inBody, fmt.Sprintf(c.list, "{@B}", "{@A}"), components))
+		if got := alarms(d); !strings.Contains(got, "may now pass values of") || len(d.Changes) > 0 {
+			t.Errorf("%s: want only requests that reach another function, got:\n%s", components, got)
+		}
+	}
 	d := compare(t, withSchema(inBody, "{anyOf: ["+url+", "+file+"]}", ""), withSchema(inBody, "{anyOf: ["+file+", "+url+"]}", ""))
 	if got := alarms(d); !strings.Contains(got, "may now pass values of") || len(d.Changes) > 0 {
 		t.Errorf("want only requests that reach another function, got:\n%s", got)
+	}
+}
+
+func TestInlinedVariantLosesItsDiscriminatorValue(t *testing.T) {
+	t.Parallel()
+	const pet = "{type: object, required: [kind], properties: {kind: {type: string}}}"
+	union := func(second string) string {
+		return withSchema(inBody, "{discriminator: {propertyName: kind}, oneOf: [{@A}, "+second+"]}", "A: "+pet+", B: "+pet)
+	}
+	if got := alarms(compareWithoutCode(t, union("{@B}"), union(pet))); !strings.Contains(got, "mapping.B") {
+		t.Errorf("want the value B in:\n%s", got)
 	}
 }
 

@@ -1,7 +1,6 @@
 package report
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -13,7 +12,7 @@ import (
 // addSecurityChange adds a change if an operation accepts different credentials. It is breaking only
 // if some client's credentials are no longer enough.
 func (d *Diff) addSecurityChange(place string, old, new *document.Node) {
-	before, after := requirements(d.oldSpec, old), requirements(d.newSpec, new)
+	before, after := requirements(d.oldSpec, d.newSpec, old), requirements(d.newSpec, d.oldSpec, new)
 	change := Change{place, jsonOf(old), jsonOf(new), []string{}, d.usageOf(place).operations}
 	switch {
 	case !eachHas(before, after, requirement.meets):
@@ -35,36 +34,47 @@ func eachHas[T any](list, others []T, matches func(T, T) bool) bool {
 type requirement []credential
 
 type credential struct {
-	scheme     string
-	definition string // equal for schemes that differ only in their names and hints
-	scopes     *document.Node
+	// scheme is the scheme's name if both specs define it alike, since two bearer schemes take different
+	// tokens. Otherwise it may have been renamed, so this is its definition.
+	scheme string
+	scopes *document.Node
 }
 
-// meets reports whether a client that sends r satisfies other. A scheme that keeps its name counts
-// as the same, because its own changes are listed under securitySchemes.
+// meets reports whether a client that sends r satisfies other.
 func (r requirement) meets(other requirement) bool {
 	return eachHas(other, r, func(needed, sent credential) bool {
-		return (sent.scheme == needed.scheme || sent.definition == needed.definition) && containsAll(sent.scopes, needed.scopes)
+		return sent.scheme == needed.scheme && containsAll(sent.scopes, needed.scopes)
 	})
 }
 
 func (r requirement) equals(other requirement) bool { return r.meets(other) && other.meets(r) }
 
 // requirements returns the alternatives in a security field. Without any, clients may be anonymous.
-func requirements(spec *document.Document, security *document.Node) []requirement {
-	isHint := func(leaf string) bool {
-		return strings.Contains(leaf, ".scopes.") || strings.HasPrefix(leaf, ".bearerFormat=")
-	}
+func requirements(spec, other *document.Document, security *document.Node) []requirement {
 	all := make([]requirement, max(1, len(security.Elements())))
 	for i, alternative := range security.Elements() {
 		for name, scopes := range alternative.Members() {
-			scheme := cmp.Or(spec.Root.At("components", "securitySchemes", name), document.NewString(name))
-			leaves := slices.DeleteFunc(leavesOf(spec, "", scheme, 1), isHint)
-			slices.Sort(leaves)
-			all[i] = append(all[i], credential{name, strings.Join(leaves, "\n"), scopes})
+			if own := definition(spec, name); own != "" && own != definition(other, name) {
+				name = own
+			}
+			all[i] = append(all[i], credential{name, scopes})
 		}
 	}
 	return all
+}
+
+// definition returns a string that is equal for schemes that differ only in their names and hints, or
+// "" if the spec has no such scheme.
+func definition(spec *document.Document, name string) string {
+	scheme := spec.Root.At("components", "securitySchemes", name)
+	if scheme == nil {
+		return ""
+	}
+	leaves := slices.DeleteFunc(leavesOf(spec, "", scheme, 1), func(leaf string) bool {
+		return strings.Contains(leaf, ".scopes.") || strings.HasPrefix(leaf, ".bearerFormat=")
+	})
+	slices.Sort(leaves)
+	return strings.Join(leaves, "\n")
 }
 
 // addSchemeUsages records which operations name a security scheme in both specs. For the others,

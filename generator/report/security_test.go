@@ -20,6 +20,7 @@ components:
   securitySchemes:
     key: {type: apiKey, in: header, name: X-Key}
     token: {type: http, scheme: bearer}
+    admin: {type: http, scheme: bearer}
     oauth: {type: oauth2, flows: {clientCredentials: {tokenUrl: /token, scopes: {read: text, write: text}}}}
 `
 
@@ -53,6 +54,7 @@ func TestSecurityRequirements(t *testing.T) {
 		{"[{key: []}]", "[{token: []}]", stricter},
 		{"[{key: []}]", "[{key: [], token: []}]", stricter},
 		{"[{oauth: [read]}]", "[{oauth: [read, write]}]", stricter},
+		{"[{token: []}]", "[{admin: []}]", stricter},
 		{"[{key: []}]", "[{undefined: []}]", stricter},
 		{"[{key: []}]", "null", looser},
 		{"[{key: []}]", "[{key: []}, {}]", looser},

@@ -238,7 +238,6 @@ func (c *comparison) compareVisit(at document.Pointer, report func(place, effect
 // compareChoices reports the variants that may take values from others in a union without a
 // discriminator.
 func (c *comparison) compareChoices(isEitherOr bool, before, after []candidate, report func(effect string)) {
-	const depth = 3
 	ranking := c.compareRanks(before, after)
 	for _, taker := range after {
 		var losers []string
@@ -248,10 +247,9 @@ func (c *comparison) compareChoices(isEitherOr bool, before, after []candidate, 
 			}
 			taken := ranking[taker.name]
 			onlyMoved := !taken.changed && !ranking[loser.name].changed
-			if onlyMoved && (isEitherOr || c.old.exactShapes.areDisjoint(before[taken.old[0]].exactShape, loser.exactShape, depth)) {
-				continue
+			if !onlyMoved || c.old.exactShapes.mayTie(before[taken.old[0]].exactShape, loser.exactShape, isEitherOr) {
+				losers = append(losers, loser.name)
 			}
-			losers = append(losers, loser.name)
 		}
 		if losers != nil {
 			report("may now pass values of " + strings.Join(losers, ", ") + " to the function for " + taker.name)

@@ -31,6 +31,18 @@ func findEitherOrs(v *generator.Analysis) map[document.Origin]bool {
 	return origins
 }
 
+// mayTie reports whether a value may match two variants equally well. An either-or rejects an object
+// with the required properties of both, unless they are null.
+func (t shapeTable) mayTie(first, second string, isEitherOr bool) bool {
+	const depth = 3
+	requiresValue := func(s plan.Shape) bool {
+		members := shapesByName(s.Members)
+		return slices.ContainsFunc(s.Required, func(name string) bool { return !allows(t.get(members[name]), "null") })
+	}
+	isRejected := isEitherOr && (requiresValue(t.get(first)) || requiresValue(t.get(second)))
+	return !isRejected && !t.areDisjoint(first, second, depth)
+}
+
 // areDisjoint reports whether it can prove that no value matches both shapes, by looking at their
 // required properties to the given depth.
 func (t shapeTable) areDisjoint(first, second string, depth int) bool {
