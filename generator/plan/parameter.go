@@ -177,22 +177,27 @@ func (b *builder) parameterShape(p schemaAt, goType ParameterType) string {
 	return ""
 }
 
-// setForm sets op.FormAsValues and op.FormLists.
-func (b *builder) setForm(op *Operation, at document.Pointer) {
+// setForm sets op.FormAsValues and op.FormLists. repaired is the form's schema after the repairs.
+func (b *builder) setForm(op *Operation, at document.Pointer, repaired *document.Node) {
 	media := b.read.Lookup(at)
 	lists := map[string]Parameter{}
+	var delimited string // the first field that may be such a list
 	for name, encoding := range media.Get("encoding").Members() {
 		field := b.shapes.child(b.shapes.flatten(at.To("schema")), "properties", name)
-		if separator := fieldSeparator(encoding); separator != "" && slices.Contains(b.shapes.types(field), "array") {
+		separator, types := fieldSeparator(encoding), b.shapes.types(field)
+		if separator != "" && slices.Contains(types, "array") {
 			lists[name] = Parameter{Separator: separator, Whole: b.shapes.child(field, "items").valuesWithCommas()}
 		}
+		if separator != "" && (len(types) == 0 || slices.Contains(types, "array")) {
+			delimited = cmp.Or(delimited, name)
+		}
 	}
-	op.FormAsValues = !b.isFlatForm(media, len(lists) > 0)
+	// oapi-codegen would declare an empty struct for an inline form that is raw JSON.
+	op.FormAsValues = repaired.IsRawJSON() || !b.isFlatForm(media, len(lists) > 0)
 	if !op.FormAsValues {
 		op.FormLists = lists
-	} else if len(lists) > 0 && !b.opts.TableOnly {
-		b.warn(at.To("encoding", slices.Min(slices.Collect(maps.Keys(lists)))),
-			"the form is url.Values in Go, and its lists are neither split nor checked; do both in your function")
+	} else if delimited != "" && !b.opts.TableOnly {
+		b.warn(at.To("encoding", delimited), "the form is url.Values in Go, and its lists are neither split nor checked; do both in your function")
 	}
 }
 

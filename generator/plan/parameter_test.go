@@ -50,17 +50,19 @@ func TestFormAsValues(t *testing.T) {
 	const page = "schema: {$ref: '#/components/schemas/Page'}"
 	for media, want := range map[string]bool{
 		page: false,
-		page + ", encoding: {sort: {style: form, explode: true}}":                              false,
-		page + ", encoding: {sort: {explode: false}}":                                          false,
-		page + ", encoding: {sort: {style: pipeDelimited}, other: {explode: false}}":           false,
-		page + ", encoding: {sort: {style: deepObject}}":                                       true,
-		page + ", encoding: {other: {explode: false}}":                                         true,
-		"schema: {anyOf: [{properties: {a: {type: string}}}, {properties: {b: {enum: [x]}}}]}": false,
-		"schema: {properties: {f: {type: array, items: {type: object}}}}":                      true,
-		"schema: {allOf: [{type: object, properties: {f: {type: object}}}]}":                   true,
-		"schema: {oneOf: [{type: object, properties: {f: {type: integer}}}]}":                  true,
-		"schema: {type: object, additionalProperties: {type: string}}":                         true,
-		"schema: {type: array, items: {type: string}}":                                         true,
+		page + ", encoding: {sort: {style: form, explode: true}}":                                            false,
+		page + ", encoding: {sort: {explode: false}}":                                                        false,
+		page + ", encoding: {sort: {style: pipeDelimited}, other: {explode: false}}":                         false,
+		page + ", encoding: {sort: {style: deepObject}}":                                                     true,
+		page + ", encoding: {other: {explode: false}}":                                                       true,
+		"schema: {anyOf: [{properties: {a: {type: string}}}, {properties: {b: {enum: [x]}}}]}":               false,
+		"schema: {properties: {f: {type: array, items: {type: object}}}}":                                    true,
+		"schema: {allOf: [{type: object, properties: {f: {type: object}}}]}":                                 true,
+		"schema: {oneOf: [{type: object, properties: {f: {type: integer}}}]}":                                true,
+		"schema: {type: object, additionalProperties: {type: string}}":                                       true,
+		"schema: {type: object, properties: {f: {type: string}}, patternProperties: {'^x': {type: string}}}": true,
+		"schema: {type: [object, 'null'], properties: {f: {type: string}}}":                                  true,
+		"schema: {type: array, items: {type: string}}":                                                       true,
 	} {
 		if op := planOperation(t, "requestBody: {content: {application/x-www-form-urlencoded: {"+media+"}}}"); op.FormAsValues != want {
 			t.Errorf("form with %s: FormAsValues = %t, want %t", media, op.FormAsValues, want)
@@ -76,5 +78,15 @@ func TestUnsplitFormListsWarn(t *testing.T) {
 		if got := strings.Contains(fmt.Sprint(p.Warnings), "neither split nor checked"); got != want {
 			t.Errorf("form with %s: got the warnings %v", other, p.Warnings)
 		}
+	}
+}
+
+func TestFormListInAVariantWarns(t *testing.T) {
+	t.Parallel()
+	p := mustBuild(t, post("requestBody: {content: {application/x-www-form-urlencoded: {encoding: {list: {explode: false}}, "+
+		"schema: {oneOf: [{properties: {list: {type: array, items: {type: string}}}}, {properties: {a: {type: string}}}]}}}}, "+
+		"responses: {'200': {description: d}}"), plan.Options{})
+	if !strings.Contains(fmt.Sprint(p.Warnings), "neither split nor checked") {
+		t.Errorf("got the warnings %v", p.Warnings)
 	}
 }

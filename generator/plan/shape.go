@@ -97,7 +97,7 @@ func (b *builder) setBody(op *Operation, operationAt document.Pointer) {
 	at, body := b.read.ResolveAt(operationAt.To("requestBody"))
 	_, repaired := b.doc.ResolveAt(operationAt.To("requestBody"))
 	op.BodyRequired = body.Get("required").True()
-	b.setForm(op, at.To("content", FormType))
+	b.setForm(op, at.To("content", FormType), repaired.At("content", FormType, "schema"))
 	for mediaType := range body.Get("content").Members() {
 		if media.Base(mediaType) == media.Multipart {
 			if name := b.addNumberShape(at.To("content", mediaType, "schema")); name != "" {
