@@ -76,7 +76,7 @@ type decoder struct {
 	strictness strictness
 	isResponse bool // writeOnly properties are not required
 	isScratch  bool // see decodeScratch
-	// prepaysVisit also matches the costly patterns of the variants after a union's first valid one.
+	// prepaysVisit also matches the costly patterns of an object's or list's variants after the first valid one.
 	// Visit will match them, but has no access to the request's limit.
 	prepaysVisit bool
 

@@ -34,7 +34,7 @@ type unionResult struct {
 func (d *decoder) checkUnionOnce(s *linkedShape, found JSONType) *shapeError {
 	const costly = 256 // bytes reread
 	at := unionAt{s, d.Offset()}
-	budget := d.rereadBudget
+	budget := d.rereadBudget + d.rankBudget
 	if result, known := d.unionResults[at]; known {
 		d.rereadBudget += max(0, result.end.Offset()-at.offset-costly) // returnTo charges for the whole distance
 		d.Reader = result.end
@@ -48,7 +48,7 @@ func (d *decoder) checkUnionOnce(s *linkedShape, found JSONType) *shapeError {
 		return &err
 	}
 	err := d.checkUnion(s, found)
-	if s.anyOf != nil && d.unionDepth > 0 && budget-d.rereadBudget > costly {
+	if s.anyOf != nil && d.unionDepth > 0 && budget-d.rereadBudget-d.rankBudget > costly {
 		if d.unionResults == nil || len(d.unionResults) == maxUnionResults {
 			d.unionResults = map[unionAt]unionResult{}
 		}

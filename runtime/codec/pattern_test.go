@@ -40,6 +40,8 @@ func costlyChecker() *codec.Checker {
 		"mail":         {Members: map[string]string{"to": "costly"}},
 		"union":        {AnyOf: []string{"plain", "mail"}},
 		"unions":       {Items: "union"},
+		"any text":     {AnyOf: []string{"string", "costly"}},
+		"texts":        {Items: "any text"},
 		"undecided":    {AnyOf: []string{"letters", "costly"}},
 		"wide":         {AnyOf: slices.Repeat([]string{"costly"}, costlyCount)},
 	})
@@ -105,5 +107,35 @@ func TestRankingHasOneLimitForPatterns(t *testing.T) {
 	}
 	if got := checker.RankVariants([]byte(`"`+strings.Repeat("1", 5_000_000)+`@"`), "undecided")[0]; got != 1 {
 		t.Errorf("RankVariants starts with %d, want the variant that exceeds the limit", got)
+	}
+}
+
+func TestStringNeedsOnlyItsFirstValidVariant(t *testing.T) {
+	t.Parallel()
+	text := `"` + strings.Repeat("1", 5_000_000) + `"`
+	r := httptest.NewRequest(http.MethodPost, "/", strings.NewReader("["+text+"]"))
+	r.Header.Set("Content-Type", "application/json")
+	request := codec.NewRequest(r, costlyChecker())
+	request.Body[any]("texts", "application/json")
+	if got := costlyChecker().RankVariants([]byte(text), "any text"); request.Err() != nil || !slices.Equal(got, []int{0, 1}) {
+		t.Errorf("got the error %.200v and the ranking %v, want none and [0 1]", request.Err(), got)
+	}
+}
+
+// Without reusing the results of inner unions, the work would double at each level.
+func TestRecursiveUnionWithACostlyPattern(t *testing.T) {
+	t.Parallel()
+	checker := codec.CheckerFor(codec.Shapes{
+		"costly": {Types: codec.JSONString, Limits: []codec.Limit{{Keyword: "pattern", Value: costlyPattern}}},
+		"a":      {Types: codec.JSONObject, Members: map[string]string{"next": "node", "text": "costly"}},
+		"b":      {Types: codec.JSONObject, Members: map[string]string{"next": "node", "text": "costly"}},
+		"node":   {AnyOf: []string{"a", "b"}},
+	})
+	text := strings.Repeat(`{"next":`, 12) + `{"text":"` + costlyText[:400] + `@"}` + strings.Repeat("}", 12)
+	r := httptest.NewRequest(http.MethodPost, "/", strings.NewReader(text))
+	r.Header.Set("Content-Type", "application/json")
+	request := codec.NewRequest(r, checker)
+	if request.Body[any]("node", "application/json"); request.Err() != nil {
+		t.Errorf("got %.200v", request.Err())
 	}
 }

@@ -123,12 +123,14 @@ func (d *decoder) scoreProperty(object *linkedShape, index int) (t tally) {
 // and keeps the best score. These attempts have their own budget, so only the limit for patterns
 // can make a valid value fail.
 func (d *decoder) tryRemaining(variants []*linkedShape, start jsonread.Reader) *shapeError {
-	triesAll := d.isRanking && (JSONArray | JSONObject).allows(nextType(&start)) // scalars have no properties
+	if !(JSONArray | JSONObject).allows(nextType(&start)) { // scalars have no properties
+		return nil
+	}
 	end := d.Reader
 	best := d.score
 	budget := d.rereadBudget
 	for _, variant := range variants {
-		if !triesAll && (!d.prepaysVisit || !variant.isCostly) {
+		if !d.isRanking && (!d.prepaysVisit || !variant.isCostly) {
 			continue
 		}
 		d.rankBudget -= end.Offset() - start.Offset()
@@ -182,11 +184,14 @@ func (v *validator) fit(text []byte, s *linkedShape, isRanking bool) (strictness
 	return invalid, score{}
 }
 
-// rank is like fit, but also tries allLimits.
-func (v *validator) rank(text []byte, s *linkedShape) (strictness, score) {
-	if s.isCostly { // the request hasn't paid for the patterns of a variant that its tag rules out
-		if level, score := v.fit(text, s, true); level != onlyEnums {
+// rank is like fit, but also tries allLimits. isBeaten means that the result can only serve as a fallback.
+func (v *validator) rank(text []byte, s *linkedShape, isBeaten bool) (strictness, score) {
+	if s.isCostly { // the request hasn't paid for the patterns of a variant that is ruled out
+		switch level, score := v.fit(text, s, true); {
+		case level != onlyEnums:
 			return level, score
+		case isBeaten:
+			return undecided, score
 		}
 	}
 	exact, err := v.checkAt(text, s, allLimits, true)
@@ -210,9 +215,11 @@ func (c *Checker) RankVariants(union []byte, shape string) []int {
 	found := nextType(&r)
 	var ranked []int
 	var v validator
+	isBeaten := false // a string's first valid variant wins
 	for i, variant := range variants {
 		if variant.types.allows(found) || variant.types.allowsAsInteger(found, r) {
-			levels[i], scores[i] = v.rank(union, variant)
+			levels[i], scores[i] = v.rank(union, variant, isBeaten)
+			isBeaten = isBeaten || found == JSONString && levels[i] == allLimits
 			ranked = append(ranked, i)
 		}
 	}
