@@ -96,10 +96,13 @@ const raceSteps = 12
 func newRace() *race { return &race{start: time.Now(), shortest: waitLimit} }
 
 // next reports whether to run another round. A fast store gets more, because its writes are harder
-// to hit.
+// to hit, and one whose clock is slow to expire a lease gets fewer.
 func (r *race) next() bool {
 	r.round++
-	return r.round <= 48 || r.round <= 2000 && time.Since(r.start) < 200*time.Millisecond
+	if r.round <= 48 {
+		return time.Since(r.start) < 20*time.Second
+	}
+	return r.round <= 2000 && time.Since(r.start) < 200*time.Millisecond
 }
 
 func (r *race) run(first, second func()) {
