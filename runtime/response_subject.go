@@ -20,10 +20,10 @@ import (
 // maxLoggedObjects limits the line for a large transaction.
 const maxLoggedObjects = 100
 
-// subjectAttrs returns the request's route, principal and objects. It returns nothing for an
-// operation whose records are sealed, because any of those could be a secret.
+// subjectAttrs returns the request's route, principal and objects. It does so only for operations
+// whose records have a readable path, because elsewhere any of those could be a secret.
 func (s *requestState) subjectAttrs(r *http.Request, status int) []slog.Attr {
-	if s.op.isAlwaysSealed() {
+	if !s.op.Idempotent || s.op.isAlwaysSealed() {
 		return nil
 	}
 	attrs := []slog.Attr{slog.String("route", s.op.routeToLog(r))}

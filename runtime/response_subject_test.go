@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -57,10 +58,10 @@ func TestUnknownOutcomeNamesItsTables(t *testing.T) {
 						w.WriteHeader(http.StatusNoContent)
 					}
 				}))
-				isRevoked := false
+				var isRevoked atomic.Bool
 				var server http.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 					r = r.WithContext(runtime.WithPrincipal(r.Context(), "alice"))
-					if isRevoked {
+					if isRevoked.Load() {
 						w.WriteHeader(http.StatusForbidden)
 						return
 					}
@@ -69,7 +70,8 @@ func TestUnknownOutcomeNamesItsTables(t *testing.T) {
 				server = runtime.Protect(withTimeout(server), guard)
 				send := func() { server.ServeHTTP(httptest.NewRecorder(), request{path: test.path, body: test.body}.http()) }
 				send()
-				if isRevoked = test.fault == "revocation"; isRevoked {
+				if test.fault == "revocation" {
+					isRevoked.Store(true)
 					send()
 				}
 				synctest.Sleep(time.Hour)
@@ -101,10 +103,22 @@ func withTimeout(next http.Handler) http.Handler {
 func TestPrincipalThatIsATokenIsNotLogged(t *testing.T) {
 	t.Parallel()
 	o := newOperator(t, newMemory(t), func(http.ResponseWriter, *http.Request) error { return errors.New("lost") })
-	o.send(request{user: "key:s3cret", header: http.Header{"Authorization": {"Bearer s3cret"}}})
+	o.send(request{user: "key:s3cret-token", header: http.Header{"Authorization": {"Bearer s3cret-token"}}})
 	o.send(request{user: "alice", header: http.Header{"Authorization": {"Bearer alice-token"}}})
-	if log := o.lines.String(); strings.Contains(log, "s3cret") || !strings.Contains(log, `"principal":"alice"`) {
+	if log := o.lines.String(); strings.Contains(log, "s3cret-token") || !strings.Contains(log, `"principal":"alice"`) {
 		t.Errorf("log = %s, want alice's name and no token", log)
+	}
+}
+
+// Nothing says which parts of such an operation's path are secret.
+func TestOperationWithoutKeysLogsNoPath(t *testing.T) {
+	t.Parallel()
+	o := newOperator(t, newMemory(t), respondWith(200, "{}"))
+	reset := &runtime.Operation{ID: "reset", Method: http.MethodPost, Path: "/reset/{code}", Status: http.StatusOK}
+	handler := o.guard.Handler(reset, reset.Path, func(http.ResponseWriter, *http.Request) error { return errors.New("lost") })
+	handler.ServeHTTP(httptest.NewRecorder(), request{path: "/reset/s3cret"}.http())
+	if log := o.lines.String(); !strings.Contains(log, "lost") || strings.Contains(log, "s3cret") {
+		t.Errorf("log = %s, want the error without the path", log)
 	}
 }
 

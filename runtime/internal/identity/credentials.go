@@ -88,7 +88,7 @@ func Tokens(r *http.Request) (tokens []string) {
 func ContainsToken(text string, r *http.Request) bool {
 	return slices.ContainsFunc(Tokens(r), func(token string) bool {
 		value := token[strings.LastIndexAny(token, "\n ")+1:]
-		return value != "" && strings.Contains(text, value)
+		return value == text || len(value) >= 8 && strings.Contains(text, value) // a shorter one may match by chance
 	})
 }
 

@@ -27,8 +27,8 @@ type RefusedCommit struct {
 	// MaxBody limits the body of a commit whose beginning is known.
 	MaxBody int64
 	Marks   Marks // may be nil
-	// Copy, if set, receives up to admission.MaxAnonymousBody bytes of what is read from the body.
-	Copy *bytes.Buffer
+	// Start, if set, receives the first admission.MaxSmallRequest bytes of the body, if it is read.
+	Start *[]byte
 }
 
 // AfterRefusal reports whether earlier attempts make it unsafe to send a rejection. The client
@@ -73,16 +73,15 @@ func (c *RecentCommits) earlierAttempts(ctx context.Context, rejected RefusedCom
 	}
 	// Read errors can be ignored, because a truncated body hashes to a different ID.
 	start, _ := io.ReadAll(io.LimitReader(body, admission.MaxSmallRequest))
+	if rejected.Start != nil {
+		*rejected.Start = start
+	}
 	isWhole := len(start) < admission.MaxSmallRequest
 	if len(start) == 0 || isWhole && !mayHaveRandomIDs(start) {
 		return CommitHistory{} // this spares the store
 	}
 	hash := binding.NewCommitHash(rejected.Target)
-	var sink io.Writer = hash
-	if rejected.Copy != nil {
-		sink = io.MultiWriter(hash, rejected.Copy)
-	}
-	size, _ := io.Copy(sink, io.LimitReader(io.MultiReader(bytes.NewReader(start), body), admission.MaxAnonymousBody))
+	size, _ := io.Copy(hash, io.LimitReader(io.MultiReader(bytes.NewReader(start), body), admission.MaxAnonymousBody))
 	id := CommitID{Key: hash.Key(), Whole: hash.Key(), Principal: principalOf(ctx)}
 	earlier := c.history(ctx, rejected, id, shouldWait)
 	if size == admission.MaxAnonymousBody && wantsSuccess && earlier.MayBeApplied { // a success needs the whole body
