@@ -33,7 +33,8 @@ func (d Diff) WriteBrief(w io.Writer) error {
 	const share = 3
 	render := func(limit int) string {
 		minor := limit / share
-		text := d.heading()
+		var text strings.Builder
+		text.WriteString(d.heading())
 		for _, s := range []section{
 			section{d.New.KeyHeader, keys, keys}.abridged(limit),
 			section{"Rules", rules, rules}.abridged(minor),
@@ -43,9 +44,9 @@ func (d Diff) WriteBrief(w io.Writer) error {
 			operations.abridged(minor),
 			section{"New fields", d.newFields, d.newFields}.abridged(minor),
 		} {
-			text += s.String()
+			text.WriteString(s.String())
 		}
-		return text + d.totals()
+		return text.String() + d.totals()
 	}
 	limit := sort.Search(share*screenRows, func(i int) bool { return rows(render(i+1)) > screenRows })
 	_, err := io.WriteString(w, render(limit))

@@ -13,6 +13,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/internal/wire/pattern"
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/codec"
 	"github.com/onceberg/onceberg/runtime/sqlguard"
@@ -63,14 +64,14 @@ func TestWrongContentTypeDoesNotConsumeKey(t *testing.T) {
 	}
 }
 
-// A paused or starved node can exceed a limit of validation with a valid request.
+// A slow node can exceed a limit of validation with a valid request.
 func TestCostlyValidationDoesNotConsumeKey(t *testing.T) {
 	t.Parallel()
 	op := generated.FindOperation("createNamespace")
 	for _, mode := range []runtime.Mode{runtime.ModeTwoPhase, runtime.ModeTransactional} {
 		limit := "the limit is 2s"
-		compile := func(string, map[string]func(string) bool, func([]string) (bool, bool)) func([]byte, int, int) (bool, string, int) {
-			return func([]byte, int, int) (bool, string, int) { return true, limit, 0 }
+		compile := func(string, map[string]func(string) bool, func([]string) (bool, bool)) func([]byte, int, int, *pattern.Spent) (bool, string, int) {
+			return func([]byte, int, int, *pattern.Spent) (bool, string, int) { return true, limit, 0 }
 		}
 		checker := codec.CheckerFor(codec.Shapes{"S": {Constraints: &codec.Constraints{Conditions: []codec.Condition{{}}, Compile: compile}}})
 		guard := openGuard(t, filepath.Join(t.TempDir(), "keys.db"), runtime.Config{Mode: mode, Logger: slog.New(slog.DiscardHandler)})
