@@ -38,7 +38,7 @@ func removeUntypedInputs(d *document.Document, p *plan.Plan) {
 	for _, op := range p.Operations {
 		item := d.Root.At("paths", op.Path)
 		node := item.Get(strings.ToLower(op.Method))
-		if op.FormAsValues {
+		if op.FormAsValues || op.FormAsJSON {
 			d.Resolve(node.Get("requestBody")).At("content", plan.FormType).Delete("schema", "encoding")
 		}
 		for key, parameter := range reads.Parameters(d, op) {
@@ -145,12 +145,12 @@ func parameterSource(p codegen.ParameterDefinition, style plan.Parameter) string
 // bodyGroup holds the request body media types that share an input field.
 type bodyGroup struct {
 	name, goType, shape string
-	isText              bool
+	isApart             bool
 	mediaTypes          []string
 }
 
-// groupBodies groups a request body's media types by Go type. Plain text and a JSON string are kept
-// apart.
+// groupBodies groups a request body's media types by Go type. Plain text is kept apart from a JSON
+// string, and a raw form from raw JSON.
 func groupBodies(p plan.Operation, op codegen.OperationDefinition) []*bodyGroup {
 	var groups []*bodyGroup
 	for _, body := range op.Bodies {
@@ -162,14 +162,16 @@ func groupBodies(p plan.Operation, op codegen.OperationDefinition) []*bodyGroup 
 		if media.IsUnofficialJSON(body.ContentType) { // addJSONBody checks it
 			shape = ""
 		}
-		isText := body.ContentType == plan.TextType
+		isApart := body.ContentType == plan.TextType
 		if body.ContentType == plan.FormType && p.FormAsValues {
 			goType = "url.Values"
+		} else if body.ContentType == plan.FormType && p.FormAsJSON {
+			goType, isApart = "json.RawMessage", true
 		}
-		i := slices.IndexFunc(groups, func(g *bodyGroup) bool { return g.goType == goType && g.isText == isText })
+		i := slices.IndexFunc(groups, func(g *bodyGroup) bool { return g.goType == goType && g.isApart == isApart })
 		if i < 0 {
 			i = len(groups)
-			groups = append(groups, &bodyGroup{name: body.NameTag + "Body", goType: goType, shape: shape, isText: isText})
+			groups = append(groups, &bodyGroup{name: body.NameTag + "Body", goType: goType, shape: shape, isApart: isApart})
 		}
 		if groups[i].shape != shape { // different schemas have the same Go type, such as raw JSON
 			groups[i].shape = ""

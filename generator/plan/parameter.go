@@ -177,7 +177,7 @@ func (b *builder) parameterShape(p schemaAt, goType ParameterType) string {
 	return ""
 }
 
-// setForm sets op.FormAsValues and op.FormLists. repaired is the form's schema after the repairs.
+// setForm sets the fields of op that describe its form. repaired is the form's schema after the repairs.
 func (b *builder) setForm(op *Operation, at document.Pointer, repaired *document.Node) {
 	media := b.read.Lookup(at)
 	lists := map[string]Parameter{}
@@ -192,10 +192,9 @@ func (b *builder) setForm(op *Operation, at document.Pointer, repaired *document
 			delimited = cmp.Or(delimited, name)
 		}
 	}
-	// oapi-codegen would declare an empty struct for an inline form that is raw JSON.
-	op.FormAsValues = repaired.IsRawJSON() || !b.isFlatForm(media, len(lists) > 0)
+	op.FormAsValues = !b.isFlatForm(media, len(lists) > 0)
 	if !op.FormAsValues {
-		op.FormLists = lists
+		op.FormLists, op.FormAsJSON = lists, repaired.IsRawJSON()
 	} else if delimited != "" && !b.opts.TableOnly {
 		b.warn(at.To("encoding", delimited), "the form is url.Values in Go, and its lists are neither split nor checked; do both in your function")
 	}

@@ -50,19 +50,17 @@ func TestFormAsValues(t *testing.T) {
 	const page = "schema: {$ref: '#/components/schemas/Page'}"
 	for media, want := range map[string]bool{
 		page: false,
-		page + ", encoding: {sort: {style: form, explode: true}}":                                            false,
-		page + ", encoding: {sort: {explode: false}}":                                                        false,
-		page + ", encoding: {sort: {style: pipeDelimited}, other: {explode: false}}":                         false,
-		page + ", encoding: {sort: {style: deepObject}}":                                                     true,
-		page + ", encoding: {other: {explode: false}}":                                                       true,
-		"schema: {anyOf: [{properties: {a: {type: string}}}, {properties: {b: {enum: [x]}}}]}":               false,
-		"schema: {properties: {f: {type: array, items: {type: object}}}}":                                    true,
-		"schema: {allOf: [{type: object, properties: {f: {type: object}}}]}":                                 true,
-		"schema: {oneOf: [{type: object, properties: {f: {type: integer}}}]}":                                true,
-		"schema: {type: object, additionalProperties: {type: string}}":                                       true,
-		"schema: {type: object, properties: {f: {type: string}}, patternProperties: {'^x': {type: string}}}": true,
-		"schema: {type: [object, 'null'], properties: {f: {type: string}}}":                                  true,
-		"schema: {type: array, items: {type: string}}":                                                       true,
+		page + ", encoding: {sort: {style: form, explode: true}}":                              false,
+		page + ", encoding: {sort: {explode: false}}":                                          false,
+		page + ", encoding: {sort: {style: pipeDelimited}, other: {explode: false}}":           false,
+		page + ", encoding: {sort: {style: deepObject}}":                                       true,
+		page + ", encoding: {other: {explode: false}}":                                         true,
+		"schema: {anyOf: [{properties: {a: {type: string}}}, {properties: {b: {enum: [x]}}}]}": false,
+		"schema: {properties: {f: {type: array, items: {type: object}}}}":                      true,
+		"schema: {allOf: [{type: object, properties: {f: {type: object}}}]}":                   true,
+		"schema: {oneOf: [{type: object, properties: {f: {type: integer}}}]}":                  true,
+		"schema: {type: object, additionalProperties: {type: string}}":                         true,
+		"schema: {type: array, items: {type: string}}":                                         true,
 	} {
 		if op := planOperation(t, "requestBody: {content: {application/x-www-form-urlencoded: {"+media+"}}}"); op.FormAsValues != want {
 			t.Errorf("form with %s: FormAsValues = %t, want %t", media, op.FormAsValues, want)

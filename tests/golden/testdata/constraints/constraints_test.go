@@ -90,9 +90,13 @@ func TestInvalidRequestsFail(t *testing.T) {
 }
 
 func TestFormFieldsGetTheirTypes(t *testing.T) {
-	api := API{Count: func(context.Context, CountInput) error { return nil }}
+	var got string
+	api := API{Count: func(_ context.Context, in CountInput) error { got = string(*in.Body); return nil }}
 	const asForm = "Content-Type: application/x-www-form-urlencoded"
 	post(t, api, "/counts", asForm, "kind=box&n1=2&size=3", "<204>")
+	if want := `{"kind":"box","n1":2,"size":3}`; got != want {
+		t.Errorf("got the form %s, want %s", got, want)
+	}
 	post(t, api, "/counts", asForm, "n1=x", "<400>", "/n1 must be an integer")
 	post(t, api, "/counts", asForm, "kind=box&size=x", "<400>", "/size must be an integer")
 }
