@@ -177,8 +177,8 @@ func (v *validator) checkAt(text []byte, s *linkedShape, level strictness, isRan
 // fit returns the strictest level, starting from onlyEnums, at which text matches the shape.
 func (v *validator) fit(text []byte, s *linkedShape, isRanking bool) (strictness, score) {
 	for level := onlyEnums; level < invalid; level++ {
-		if score, err := v.checkAt(text, s, level, isRanking); err == nil {
-			return level, score
+		if got, err := v.checkAt(text, s, level, isRanking); err == nil {
+			return level, got
 		}
 	}
 	return invalid, score{}
@@ -187,22 +187,22 @@ func (v *validator) fit(text []byte, s *linkedShape, isRanking bool) (strictness
 // rank is like fit, but also tries allLimits. isBeaten means that the result can only serve as a fallback.
 func (v *validator) rank(text []byte, s *linkedShape, isBeaten bool) (strictness, score) {
 	if s.isCostly { // the request hasn't paid for the patterns of a variant that is ruled out
-		switch level, score := v.fit(text, s, true); {
+		switch level, got := v.fit(text, s, true); {
 		case level != onlyEnums:
-			return level, score
+			return level, got
 		case isBeaten:
-			return undecided, score
+			return undecided, got
 		}
 	}
 	exact, err := v.checkAt(text, s, allLimits, true)
 	if err == nil {
 		return allLimits, exact
 	}
-	level, score := v.fit(text, s, true)
+	level, got := v.fit(text, s, true)
 	if level == onlyEnums && err.isTooLarge {
 		level = undecided
 	}
-	return level, score
+	return level, got
 }
 
 // RankVariants returns the indexes of the variants in the named shape's AnyOf that allow the

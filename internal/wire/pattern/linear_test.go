@@ -23,7 +23,7 @@ func TestOnlyRunningTimeCounts(t *testing.T) {
 					break
 				}
 				if n%test.every == 0 {
-					time.Sleep(test.delay)
+					<-time.After(test.delay)
 				}
 			}
 			if got := r.spent.IsExceeded(); got != test.wantExceeded {
