@@ -51,10 +51,10 @@ func (s *Store) Reserve(ctx context.Context, claim store.Claim) (store.Reservati
 func (s *Store) reserve(ctx context.Context, c store.Claim, inTx bool) (got store.Reservation, lost *row, err error) {
 	err = s.update(ctx, c.Key, &tx{}, func(old *row) (*row, error) {
 		now := s.now()
-		next := &row{Retain: c.Retain, InTx: inTx, Record: store.Record{
-			Key: c.Key, Binding: c.Binding, Token: c.Token, Audit: c.Audit,
+		next := &row{
+			Key: c.Key, Binding: c.Binding, Token: c.Token, Audit: c.Audit, Retain: c.Retain, InTx: inTx,
 			CreatedAt: now, LeaseExpiresAt: now.Add(c.Lease), ExpiresAt: now.Add(max(c.Lease, c.Retain)),
-		}}
+		}
 		lost = nil
 		isLost := old != nil && old.LeaseExpired && old.Binding.Same(c.Binding)
 		switch {
