@@ -111,7 +111,7 @@ func (s *Store) Renew(ctx context.Context, key string, token store.Token, lease 
 	}
 	a := &arguments{Key: key, Owner: string(token), Lease: max(lease, 0).Milliseconds()}
 	// MySQL may report no changed row if a lease is renewed twice in the same millisecond.
-	err := s.changeReservation(ctx, use, "renew", s.statements.renewRow, a, func(r *row) bool { return r.Status == nil })
+	err := s.changeReservation(ctx, use, "renew", renewRow, a, func(r *row) bool { return r.Status == nil })
 	s.leases.update(token, lease, err)
 	return err
 }
@@ -127,7 +127,7 @@ func (s *Store) renewsOnHeartbeatConn(token store.Token) bool {
 
 // Release implements store.Store.
 func (s *Store) Release(ctx context.Context, key string, token store.Token) error {
-	err := s.changeReservation(ctx, s.usePool, "release", s.statements.releaseRow, &arguments{Key: key, Owner: string(token)}, nil)
+	err := s.changeReservation(ctx, s.usePool, "release", releaseRow, &arguments{Key: key, Owner: string(token)}, nil)
 	s.leases.update(token, 0, err)
 	return err
 }

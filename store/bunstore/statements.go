@@ -21,6 +21,8 @@ import (
 //	?quickly  ends a change that need not wait for the disk or a standby
 //	?lookup   the FROM and WHERE clauses that read the row of ?key
 //
+// compact expands ?expiry, and on PostgreSQL ?upsert_expiry; see expiry.
+//
 // Only MySQL has these two:
 //
 //	?stopped_clock  a condition that is true if the session's clock is frozen
@@ -45,10 +47,6 @@ type statements struct {
 	// commit stores the outcome in the mutation's transaction, and reject stores a rejection after
 	// its rollback. Both replace the reservation's marker with the audit information.
 	commit, reject string
-	// renewRow sets the lease of a reservation.
-	renewRow string
-	// releaseRow and releaseAfterRollback delete the reservations of Reserve and Transact.
-	releaseRow, releaseAfterRollback string
 	// heartbeat inserts or renews the row that lists a node's running attempts.
 	heartbeat string
 	// find reads the row of a key.
@@ -66,8 +64,40 @@ var statementsByDialect = map[*sqldialect.Dialect]*statements{
 	sqldialect.SQLite:   sqliteStatements,
 }
 
-// All dialects share the statements that recover from lost attempts.
+// expiry is the end of a record's retention. That starts at the key's timestamp if the database
+// clock is behind it. Otherwise, correcting the clock would expire the record. A timestamp more than
+// a day ahead is wrong, and is ignored.
+const expiry = `CASE WHEN ?key_time > ?now AND ?key_time < ?now + 86400000 THEN ?key_time ELSE ?now END + ?retain`
+
+// All dialects share the statements that renew and release a reservation, and those that recover
+// from lost attempts.
 var (
+	// renewRow sets the lease of a reservation.
+	renewRow = compact(`
+		UPDATE ?table SET
+			-- Extend the retention by as much as the lease, and never shorten it.
+			expires_at = expires_at + CASE
+				WHEN ?now + ?lease > lease_expires_at THEN ?now + ?lease - lease_expires_at
+				ELSE 0
+			END,
+			-- Must come last: MySQL assigns left to right, and expires_at needs the old lease.
+			lease_expires_at = ?now + ?lease
+		WHERE ?by_key AND owner = ?owner AND http_status IS NULL
+		?durably`)
+
+	// releaseRow deletes the reservation of Reserve.
+	releaseRow = compact(`
+		DELETE FROM ?table
+		WHERE ?by_key AND owner = ?owner AND http_status IS NULL
+		?durably`)
+
+	// releaseAfterRollback deletes the reservation of Transact.
+	releaseAfterRollback = compact(`
+		DELETE FROM ?table
+		WHERE ?by_key AND owner = ?owner AND http_status IS NULL
+		-- If a crash brings the row back, its missing heartbeats free the key.
+		?quickly`)
+
 	// takeOverRow transfers a reservation whose lease has expired to another attempt.
 	takeOverRow = compact(`
 		UPDATE ?table SET
@@ -76,11 +106,7 @@ var (
 			lease_expires_at = ?now + ?lease,
 			audit_info = ?audit,
 			owner = ?new_owner,
-			-- Restart the retention, allowing for a slow clock as in reserve.
-			expires_at = CASE
-				WHEN ?key_time > ?now AND ?key_time < ?now + 86400000 THEN ?key_time
-				ELSE ?now
-			END + ?retain
+			expires_at = ?expiry -- restarts the retention
 		-- Leave the reservation alone if its lease was renewed since it was read.
 		WHERE lease_expires_at = ?old_lease_end
 			AND ?by_key AND owner = ?owner AND http_status IS NULL
@@ -145,8 +171,11 @@ func compact(text string) string {
 		code, _, _ := strings.Cut(line, "--")
 		words = append(words, strings.Fields(code)...)
 	}
-	return extraSpaces.Replace(strings.Join(words, " "))
+	return extraSpaces.Replace(expiries.Replace(strings.Join(words, " ")))
 }
+
+// expiries expands ?expiry. An upsert reads the clock only once, as EXCLUDED.created_at.
+var expiries = strings.NewReplacer("?expiry", expiry, "?upsert_expiry", strings.ReplaceAll(expiry, "?now", "EXCLUDED.created_at"))
 
 // extraSpaces removes the spaces that line breaks leave inside parentheses, and before the
 // placeholders that are either empty or start with a space.

@@ -16,13 +16,7 @@ var mysqlStatements = &statements{
 			-- VALUES has no WHERE clause, so the session check is part of a value.
 			CASE WHEN ?checked THEN ?attempt END,
 			?now + ?lease, ?audit, ?now,
-			-- Retention starts at the key's timestamp if the database clock is behind it. Otherwise,
-			-- correcting the clock would expire the record. A timestamp more than a day ahead is
-			-- wrong, and is ignored.
-			CASE
-				WHEN ?key_time > ?now AND ?key_time < ?now + 86400000 THEN ?key_time
-				ELSE ?now
-			END + ?retain
+			?expiry
 		)
 		?durably`),
 
@@ -47,78 +41,20 @@ var mysqlStatements = &statements{
 			response_summary = ?payload,
 			lease_expires_at = NULL,
 			finalized_at = ?now,
-			-- Restart the retention, allowing for a slow clock as in reserve.
-			expires_at = CASE
-				WHEN ?key_time > ?now AND ?key_time < ?now + 86400000 THEN ?key_time
-				ELSE ?now
-			END + ?retain
+			expires_at = ?expiry -- restarts the retention
 		WHERE r.idempotency_key = ?key AND r.owner = ?owner AND r.http_status IS NULL
 			AND ?checked
 		?durably`),
 
-	commit: compact(`
-		UPDATE ?table AS r SET
-			attempt = r.attempt + 1,
-			audit_info = ?audit,
-			http_status = ?status,
-			response_headers = ?header,
-			response_encoding = ?encoding,
-			response_summary = ?payload,
-			lease_expires_at = NULL,
-			finalized_at = ?now,
-			-- Restart the retention, allowing for a slow clock as in reserve.
-			expires_at = CASE
-				WHEN ?key_time > ?now AND ?key_time < ?now + 86400000 THEN ?key_time
-				ELSE ?now
-			END + ?retain
-		WHERE r.idempotency_key = ?key AND r.owner = ?owner AND r.http_status IS NULL
-			-- probeCommit changes the marker to fence off a commit that arrives late.
-			AND r.audit_info = ?marker
+	commit: compact(mysqlOutcome + `
 			-- The sum overflows if the handler has stopped the session's clock, so that repair can
 			-- reset it. The rest of ?checked only matters outside a transaction.
 			AND 0 < 18446744073709551615 + ?stopped_clock`),
 
 	// Makes the same change as commit, but in its own transaction, so it ends like finalize.
-	reject: compact(`
-		UPDATE ?table AS r SET
-			attempt = r.attempt + 1,
-			audit_info = ?audit,
-			http_status = ?status,
-			response_headers = ?header,
-			response_encoding = ?encoding,
-			response_summary = ?payload,
-			lease_expires_at = NULL,
-			finalized_at = ?now,
-			expires_at = CASE
-				WHEN ?key_time > ?now AND ?key_time < ?now + 86400000 THEN ?key_time
-				ELSE ?now
-			END + ?retain
-		WHERE r.idempotency_key = ?key AND r.owner = ?owner AND r.http_status IS NULL
-			AND r.audit_info = ?marker
+	reject: compact(mysqlOutcome + `
 			AND ?checked
 		?durably`),
-
-	renewRow: compact(`
-		UPDATE ?table SET
-			-- Extend the retention by as much as the lease, and never shorten it.
-			expires_at = expires_at + CASE
-				WHEN ?now + ?lease > lease_expires_at THEN ?now + ?lease - lease_expires_at
-				ELSE 0
-			END,
-			-- Must come last: MySQL assigns left to right, and expires_at needs the old lease.
-			lease_expires_at = ?now + ?lease
-		WHERE ?by_key AND owner = ?owner AND http_status IS NULL
-		?durably`),
-
-	releaseRow: compact(`
-		DELETE FROM ?table
-		WHERE ?by_key AND owner = ?owner AND http_status IS NULL
-		?durably`),
-
-	releaseAfterRollback: compact(`
-		DELETE FROM ?table
-		WHERE ?by_key AND owner = ?owner AND http_status IS NULL
-		?quickly`),
 
 	heartbeat: mysqlHeartbeat,
 	barrier:   mysqlHeartbeat,
@@ -160,3 +96,19 @@ var mysqlHeartbeat = compact(`
 		lease_expires_at = ?now + ?lease,
 		audit_info = ?audit,
 		expires_at = ?now + ?retain`)
+
+// mysqlOutcome is the change that commit and reject both make.
+const mysqlOutcome = `
+	UPDATE ?table AS r SET
+		attempt = r.attempt + 1,
+		audit_info = ?audit,
+		http_status = ?status,
+		response_headers = ?header,
+		response_encoding = ?encoding,
+		response_summary = ?payload,
+		lease_expires_at = NULL,
+		finalized_at = ?now,
+		expires_at = ?expiry -- restarts the retention
+	WHERE r.idempotency_key = ?key AND r.owner = ?owner AND r.http_status IS NULL
+		-- probeCommit changes the marker to fence off a commit that arrives late.
+		AND r.audit_info = ?marker`

@@ -14,13 +14,7 @@ var postgresStatements = &statements{
 			-- ?checked is always TRUE here; only MySQL checks its session.
 			CASE WHEN ?checked THEN ?attempt END,
 			?now + ?lease, ?audit, ?now,
-			-- Retention starts at the key's timestamp if the database clock is behind it. Otherwise,
-			-- correcting the clock would expire the record. A timestamp more than a day ahead is
-			-- wrong, and is ignored.
-			CASE
-				WHEN ?key_time > ?now AND ?key_time < ?now + 86400000 THEN ?key_time
-				ELSE ?now
-			END + ?retain
+			?expiry
 		)
 		ON CONFLICT DO NOTHING
 		?durably`),
@@ -59,12 +53,7 @@ var postgresStatements = &statements{
 			response_summary = ?payload,
 			lease_expires_at = NULL,
 			finalized_at = EXCLUDED.created_at,
-			-- Restart the retention, allowing for a slow clock as in reserve.
-			expires_at = CASE
-				WHEN ?key_time > EXCLUDED.created_at
-					AND ?key_time < EXCLUDED.created_at + 86400000 THEN ?key_time
-				ELSE EXCLUDED.created_at
-			END + ?retain
+			expires_at = ?upsert_expiry -- restarts the retention
 		WHERE r.owner = ?owner AND r.http_status IS NULL
 		-- If the reservation is gone, the upsert has inserted a row with an empty owner.
 		-- Dividing by zero in the RETURNING clause undoes that.
@@ -72,106 +61,13 @@ var postgresStatements = &statements{
 
 	// An upsert, like finalize. It must end with its WHERE clause, which sqlpool may extend before
 	// appending commitReturning.
-	commit: compact(`
-		INSERT INTO ?table AS r (
-			idempotency_key, operation_binding, principal_hash, request_hash, owner,
-			attempt, audit_info, created_at, expires_at
-		) VALUES (
-			?key, '', '', '', '',
-			0, '', ?now, 0
-		)
-		ON CONFLICT (idempotency_key) DO UPDATE SET
-			attempt = r.attempt + 1,
-			audit_info = ?audit,
-			http_status = ?status,
-			response_headers = ?header,
-			response_encoding = ?encoding,
-			response_summary = ?payload,
-			lease_expires_at = NULL,
-			finalized_at = EXCLUDED.created_at,
-			-- Restart the retention as in finalize, unless the old expiry falls short by at most
-			-- 0.1% of the retention, capped at one second. Keeping it saves an index update.
-			expires_at = CASE
-				WHEN (
-					CASE
-						WHEN ?key_time > EXCLUDED.created_at
-							AND ?key_time < EXCLUDED.created_at + 86400000 THEN ?key_time
-						ELSE EXCLUDED.created_at
-					END + ?retain
-				) - r.expires_at
-					BETWEEN 0 AND CASE WHEN ?retain < 1000000 THEN ?retain / 1000 ELSE 1000 END
-				THEN r.expires_at
-				ELSE CASE
-					WHEN ?key_time > EXCLUDED.created_at
-						AND ?key_time < EXCLUDED.created_at + 86400000 THEN ?key_time
-					ELSE EXCLUDED.created_at
-				END + ?retain
-			END
-		WHERE r.owner = ?owner AND r.http_status IS NULL
-			-- probeCommit changes the marker to fence off a commit that arrives late.
-			AND r.audit_info = ?marker
+	commit: compact(postgresOutcome + `
 			-- Always true. If the node freezes before COMMIT, the timeout unlocks the record.
 			AND set_config('idle_in_transaction_session_timeout', '6s', true) <> ''`),
 
 	// Makes the same change as commit, but in its own transaction, so it ends like finalize.
-	reject: compact(`
-		INSERT INTO ?table AS r (
-			idempotency_key, operation_binding, principal_hash, request_hash, owner,
-			attempt, audit_info, created_at, expires_at
-		) VALUES (
-			?key, '', '', '', '',
-			0, '', ?now, 0
-		)
-		ON CONFLICT (idempotency_key) DO UPDATE SET
-			attempt = r.attempt + 1,
-			audit_info = ?audit,
-			http_status = ?status,
-			response_headers = ?header,
-			response_encoding = ?encoding,
-			response_summary = ?payload,
-			lease_expires_at = NULL,
-			finalized_at = EXCLUDED.created_at,
-			expires_at = CASE
-				WHEN (
-					CASE
-						WHEN ?key_time > EXCLUDED.created_at
-							AND ?key_time < EXCLUDED.created_at + 86400000 THEN ?key_time
-						ELSE EXCLUDED.created_at
-					END + ?retain
-				) - r.expires_at
-					BETWEEN 0 AND CASE WHEN ?retain < 1000000 THEN ?retain / 1000 ELSE 1000 END
-				THEN r.expires_at
-				ELSE CASE
-					WHEN ?key_time > EXCLUDED.created_at
-						AND ?key_time < EXCLUDED.created_at + 86400000 THEN ?key_time
-					ELSE EXCLUDED.created_at
-				END + ?retain
-			END
-		WHERE r.owner = ?owner AND r.http_status IS NULL
-			AND r.audit_info = ?marker
+	reject: compact(postgresOutcome + `
 		?durably, 1 / length(owner)`),
-
-	renewRow: compact(`
-		UPDATE ?table SET
-			-- Extend the retention by as much as the lease, and never shorten it.
-			expires_at = expires_at + CASE
-				WHEN ?now + ?lease > lease_expires_at THEN ?now + ?lease - lease_expires_at
-				ELSE 0
-			END,
-			lease_expires_at = ?now + ?lease
-		WHERE ?by_key AND owner = ?owner AND http_status IS NULL
-		?durably`),
-
-	releaseRow: compact(`
-		DELETE FROM ?table
-		WHERE ?by_key AND owner = ?owner AND http_status IS NULL
-		?durably`),
-
-	releaseAfterRollback: compact(`
-		DELETE FROM ?table
-		WHERE ?by_key AND owner = ?owner AND http_status IS NULL
-		-- If a crash brings the row back, its missing heartbeats free the key.
-		?quickly`),
 
 	heartbeat: compact(`
 		INSERT INTO ?table (
@@ -235,3 +131,33 @@ const (
 	// raiseSync makes a commit wait for the disk and the standby if it would wait for neither.
 	raiseSync = `CASE current_setting('synchronous_commit') WHEN 'off' THEN set_config('synchronous_commit', 'on', true) END`
 )
+
+// postgresOutcome is the change that commit and reject both make.
+const postgresOutcome = `
+	INSERT INTO ?table AS r (
+		idempotency_key, operation_binding, principal_hash, request_hash, owner,
+		attempt, audit_info, created_at, expires_at
+	) VALUES (
+		?key, '', '', '', '',
+		0, '', ?now, 0
+	)
+	ON CONFLICT (idempotency_key) DO UPDATE SET
+		attempt = r.attempt + 1,
+		audit_info = ?audit,
+		http_status = ?status,
+		response_headers = ?header,
+		response_encoding = ?encoding,
+		response_summary = ?payload,
+		lease_expires_at = NULL,
+		finalized_at = EXCLUDED.created_at,
+		-- Restart the retention as in finalize, unless the old expiry falls short by at most
+		-- 0.1% of the retention, capped at one second. Keeping it saves an index update.
+		expires_at = CASE
+			WHEN (?upsert_expiry) - r.expires_at
+				BETWEEN 0 AND CASE WHEN ?retain < 1000000 THEN ?retain / 1000 ELSE 1000 END
+			THEN r.expires_at
+			ELSE ?upsert_expiry
+		END
+	WHERE r.owner = ?owner AND r.http_status IS NULL
+		-- probeCommit changes the marker to fence off a commit that arrives late.
+		AND r.audit_info = ?marker`

@@ -13,13 +13,7 @@ var sqliteStatements = &statements{
 			-- ?checked is always TRUE here; only MySQL checks its session.
 			CASE WHEN ?checked THEN ?attempt END,
 			?now + ?lease, ?audit, ?now,
-			-- Retention starts at the key's timestamp if the database clock is behind it. Otherwise,
-			-- correcting the clock would expire the record. A timestamp more than a day ahead is
-			-- wrong, and is ignored.
-			CASE
-				WHEN ?key_time > ?now AND ?key_time < ?now + 86400000 THEN ?key_time
-				ELSE ?now
-			END + ?retain
+			?expiry
 		)
 		ON CONFLICT DO NOTHING`),
 
@@ -45,91 +39,11 @@ var sqliteStatements = &statements{
 			response_summary = ?payload,
 			lease_expires_at = NULL,
 			finalized_at = ?now,
-			-- Restart the retention, allowing for a slow clock as in reserve.
-			expires_at = CASE
-				WHEN ?key_time > ?now AND ?key_time < ?now + 86400000 THEN ?key_time
-				ELSE ?now
-			END + ?retain
+			expires_at = ?expiry -- restarts the retention
 		WHERE r.idempotency_key = ?key AND r.owner = ?owner AND r.http_status IS NULL`),
 
-	commit: compact(`
-		UPDATE ?table AS r SET
-			attempt = r.attempt + 1,
-			audit_info = ?audit,
-			http_status = ?status,
-			response_headers = ?header,
-			response_encoding = ?encoding,
-			response_summary = ?payload,
-			lease_expires_at = NULL,
-			finalized_at = ?now,
-			-- Restart the retention as in finalize, unless the old expiry falls short by at most
-			-- 0.1% of the retention, capped at one second.
-			expires_at = CASE
-				WHEN (
-					CASE
-						WHEN ?key_time > ?now AND ?key_time < ?now + 86400000 THEN ?key_time
-						ELSE ?now
-					END + ?retain
-				) - r.expires_at
-					BETWEEN 0 AND CASE WHEN ?retain < 1000000 THEN ?retain / 1000 ELSE 1000 END
-				THEN r.expires_at
-				ELSE CASE
-					WHEN ?key_time > ?now AND ?key_time < ?now + 86400000 THEN ?key_time
-					ELSE ?now
-				END + ?retain
-			END
-		WHERE r.idempotency_key = ?key AND r.owner = ?owner AND r.http_status IS NULL
-			-- probeCommit changes the marker to fence off a commit that arrives late.
-			AND r.audit_info = ?marker`),
-
-	// The same as commit, but runs in its own transaction.
-	reject: compact(`
-		UPDATE ?table AS r SET
-			attempt = r.attempt + 1,
-			audit_info = ?audit,
-			http_status = ?status,
-			response_headers = ?header,
-			response_encoding = ?encoding,
-			response_summary = ?payload,
-			lease_expires_at = NULL,
-			finalized_at = ?now,
-			expires_at = CASE
-				WHEN (
-					CASE
-						WHEN ?key_time > ?now AND ?key_time < ?now + 86400000 THEN ?key_time
-						ELSE ?now
-					END + ?retain
-				) - r.expires_at
-					BETWEEN 0 AND CASE WHEN ?retain < 1000000 THEN ?retain / 1000 ELSE 1000 END
-				THEN r.expires_at
-				ELSE CASE
-					WHEN ?key_time > ?now AND ?key_time < ?now + 86400000 THEN ?key_time
-					ELSE ?now
-				END + ?retain
-			END
-		WHERE r.idempotency_key = ?key AND r.owner = ?owner AND r.http_status IS NULL
-			AND r.audit_info = ?marker`),
-
-	renewRow: compact(`
-		UPDATE ?table SET
-			-- Extend the retention by as much as the lease, and never shorten it.
-			expires_at = expires_at + CASE
-				WHEN ?now + ?lease > lease_expires_at THEN ?now + ?lease - lease_expires_at
-				ELSE 0
-			END,
-			lease_expires_at = ?now + ?lease
-		WHERE ?by_key AND owner = ?owner AND http_status IS NULL
-		?durably`),
-
-	releaseRow: compact(`
-		DELETE FROM ?table
-		WHERE ?by_key AND owner = ?owner AND http_status IS NULL
-		?durably`),
-
-	releaseAfterRollback: compact(`
-		DELETE FROM ?table
-		WHERE ?by_key AND owner = ?owner AND http_status IS NULL
-		?quickly`),
+	commit: sqliteCommit,
+	reject: sqliteCommit, // in its own transaction
 
 	heartbeat: compact(`
 		INSERT INTO ?table (
@@ -150,3 +64,25 @@ var sqliteStatements = &statements{
 
 	find: findSQL(`FALSE, 0, 0`),
 }
+
+var sqliteCommit = compact(`
+	UPDATE ?table AS r SET
+		attempt = r.attempt + 1,
+		audit_info = ?audit,
+		http_status = ?status,
+		response_headers = ?header,
+		response_encoding = ?encoding,
+		response_summary = ?payload,
+		lease_expires_at = NULL,
+		finalized_at = ?now,
+		-- Restart the retention as in finalize, unless the old expiry falls short by at most
+		-- 0.1% of the retention, capped at one second.
+		expires_at = CASE
+			WHEN (?expiry) - r.expires_at
+				BETWEEN 0 AND CASE WHEN ?retain < 1000000 THEN ?retain / 1000 ELSE 1000 END
+			THEN r.expires_at
+			ELSE ?expiry
+		END
+	WHERE r.idempotency_key = ?key AND r.owner = ?owner AND r.http_status IS NULL
+		-- probeCommit changes the marker to fence off a commit that arrives late.
+		AND r.audit_info = ?marker`)

@@ -145,7 +145,7 @@ func (r *reservation) recordRejection(ctx context.Context, outcome store.Outcome
 func (r *reservation) release(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.s.resolveTimeout)
 	defer cancel()
-	st := r.s.statements.releaseAfterRollback
+	st := releaseAfterRollback
 	a := r.row()
 	if r.lost != nil {
 		st = restoreRow
