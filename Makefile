@@ -55,11 +55,6 @@ demo: ## generate handlers, start a small catalog, drop responses, and retry
 	@echo "Building the demo (the first run also compiles most of the standard library)"
 	@go run ./cmd/demo
 
-.PHONY: demo-server
-demo-server: ## run the demo with the catalog server and iceberg-go (slow to compile at first)
-	@scripts/download -deps ./cmd/server ./cmd/server/demo
-	@go run ./cmd/server/demo
-
 .PHONY: test
 test: ## test the generator, the guard, the README, and the stores on SQLite and PostgreSQL
 	@echo "Running the short tests. If PostgreSQL or curl is missing, it will be installed with apt where possible."

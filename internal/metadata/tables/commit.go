@@ -179,8 +179,6 @@ type Result struct {
 	Changed bool
 	// Repeated is true if the commit had already been applied. The table is then unchanged.
 	Repeated bool
-	// Moved is true if the commit changed the table's location.
-	Moved bool
 	// Expired lists the old metadata files to delete after the commit, as directed by the table's
 	// properties.
 	Expired []string
@@ -204,7 +202,7 @@ func (c *Commit) Apply(ctx context.Context, current *Table, now time.Time, newUU
 	if err != nil {
 		return nil, err
 	}
-	s.newUUID, s.oldLocation, s.clock = newUUID, s.Location, now.UnixMilli()
+	s.newUUID, s.clock = newUUID, now.UnixMilli()
 	s.overwrites = newOverwriteCheck(c)
 	s.columns = newColumnCheck(c, s)
 	s.Now = max(s.clock, s.lastUpdated, s.lastSnapshotLogTime()) // allow for clock skew

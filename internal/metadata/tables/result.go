@@ -21,7 +21,7 @@ func (s *state) buildResult(current *Table) (*Result, error) {
 	if err := s.completeSnapshotLog(); err != nil {
 		return nil, err
 	}
-	result := &Result{Changed: true, Moved: s.Location != s.oldLocation}
+	result := &Result{Changed: true}
 	previous := ""
 	if current != nil {
 		var err error

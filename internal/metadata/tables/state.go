@@ -46,8 +46,6 @@ type content struct {
 type state struct {
 	content
 	newUUID func() string
-	// oldLocation is the location before the request.
-	oldLocation string
 	// clock is the server's time. Now is later if the table contains a later timestamp.
 	clock int64
 	// added maps each snapshot that the commit adds to its timestamp.

@@ -232,7 +232,7 @@ func TestSwap(t *testing.T) {
 	})
 }
 
-// One node at a time can lease a deletion. When the lease has expired, another node can.
+// A scheduled deletion is announced, and can be postponed and removed.
 func TestDeletions(t *testing.T) {
 	onEach(t, func(t *testing.T, d *database.DB) {
 		ctx, now := t.Context(), time.UnixMilli(1_000_000)
@@ -244,28 +244,22 @@ func TestDeletions(t *testing.T) {
 		case <-time.After(time.Minute):
 			t.Error("timed out waiting for the notification of a scheduled deletion")
 		}
-		first, err := d.LeaseDeletions(ctx, 10, now, time.Minute)
+		first, err := d.Deletions(ctx)
 		if err != nil || len(first) != 1 || first[0].Location != "file:/x" || first[0].Kind != database.DeleteTable {
-			t.Fatalf("first LeaseDeletions = %+v, %v, want the table deletion for file:/x", first, err)
+			t.Fatalf("Deletions = %+v, %v, want the table deletion for file:/x", first, err)
 		}
-		if second, err := d.LeaseDeletions(ctx, 10, now.Add(time.Minute-time.Millisecond), time.Minute); err != nil || len(second) != 0 {
-			t.Errorf("LeaseDeletions during the lease = %+v, %v, want none", second, err)
-		}
-		second, err := d.LeaseDeletions(ctx, 10, now.Add(time.Minute), time.Minute)
-		if err != nil || len(second) != 1 || second[0].Attempts != 2 {
-			t.Fatalf("LeaseDeletions after the lease expired = %+v, %v, want one deletion with 2 attempts", second, err)
-		}
-		if err := d.PostponeDeletion(ctx, second[0], now.Add(time.Hour)); err != nil {
+		later := now.Add(time.Hour)
+		if err := d.PostponeDeletion(ctx, first[0], later); err != nil {
 			t.Error(err)
 		}
-		if third, err := d.LeaseDeletions(ctx, 10, now.Add(time.Hour), time.Minute); err != nil || len(third) != 1 {
-			t.Errorf("third LeaseDeletions = %+v, %v, want one deletion", third, err)
+		if postponed, err := d.Deletions(ctx); err != nil || len(postponed) != 1 || postponed[0].DueAt != later.UnixMilli() {
+			t.Errorf("Deletions after PostponeDeletion = %+v, %v, want one that is due an hour later", postponed, err)
 		}
-		if err := d.RemoveDeletion(ctx, second[0]); err != nil {
+		if err := d.RemoveDeletion(ctx, first[0]); err != nil {
 			t.Error(err)
 		}
-		if rest, err := d.LeaseDeletions(ctx, 10, now.Add(24*time.Hour), time.Minute); err != nil || len(rest) != 0 {
-			t.Errorf("final LeaseDeletions = %+v, %v, want none", rest, err)
+		if rest, err := d.Deletions(ctx); err != nil || len(rest) != 0 {
+			t.Errorf("Deletions after RemoveDeletion = %+v, %v, want none", rest, err)
 		}
 	})
 }

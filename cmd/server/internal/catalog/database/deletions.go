@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"github.com/uptrace/bun"
-
-	"github.com/onceberg/onceberg/internal/database/sqlpool"
 )
 
 // The kinds of deletions.
@@ -62,34 +60,6 @@ func (d *DB) signalScheduled() {
 	case d.scheduled <- struct{}{}:
 	default:
 	}
-}
-
-// LeaseDeletions leases and returns up to limit deletions that are due. Other nodes can't lease
-// them until the lease expires. The catalog itself doesn't use it, because it runs one statement
-// per deletion.
-func (d *DB) LeaseDeletions(ctx context.Context, limit int, now time.Time, lease time.Duration) ([]*Deletion, error) {
-	var due, leased []*Deletion
-	err := d.config.DB.NewSelect().Model(&due).Where("due_at <= ?", now.UnixMilli()).Order("due_at", "id").Limit(int64(limit)).Scan(ctx)
-	if err != nil {
-		return nil, fmt.Errorf("read scheduled deletions: %w", err)
-	}
-	for _, deletion := range due {
-		end := now.Add(lease).UnixMilli()
-		ok, err := sqlpool.HasChangedRow(d.config.DB.NewUpdate().Table("iceberg_deletions").
-			Set("due_at = ?", end).Set("attempts = ?", deletion.Attempts+1).
-			Where("id = ?", deletion.ID).Where("due_at = ?", deletion.DueAt).Where("attempts = ?", deletion.Attempts).Exec(ctx))
-		if err != nil {
-			return leased, fmt.Errorf("lease deletion: %w", err)
-		}
-		if ok {
-			deletion.Attempts, deletion.DueAt = deletion.Attempts+1, end
-			leased = append(leased, deletion)
-		}
-	}
-	if len(due) > 0 && len(leased) == 0 { // other nodes got there first, but more may be due
-		return d.LeaseDeletions(ctx, limit, now, lease)
-	}
-	return leased, nil
 }
 
 // RemoveDeletion removes a deletion after its files were deleted.

@@ -40,7 +40,7 @@ func TestWriteRollsBackAfterError(t *testing.T) {
 			t.Errorf("Write = %v with rollback hooks %v, want the callback's error and [2 1]", err, undone)
 		}
 		wantAbsent(t, d, "a")
-		if due, err := d.LeaseDeletions(t.Context(), 10, time.Now().Add(time.Hour), time.Minute); err != nil || len(due) > 0 {
+		if due, err := d.Deletions(t.Context()); err != nil || len(due) > 0 {
 			t.Errorf("%d deletions, error %v, want none", len(due), err)
 		}
 	})
@@ -203,7 +203,7 @@ func TestAwaitDurableLeavesNoRow(t *testing.T) {
 		if err := errors.Join(d.AwaitDurable(t.Context()), d.AwaitDurable(t.Context())); err != nil {
 			t.Error(err)
 		}
-		if due, err := d.LeaseDeletions(t.Context(), 10, time.Now(), time.Minute); err != nil || len(due) > 0 {
+		if due, err := d.Deletions(t.Context()); err != nil || len(due) > 0 {
 			t.Errorf("%d deletions, error %v, want none", len(due), err)
 		}
 	})
