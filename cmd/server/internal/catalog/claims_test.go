@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/uptrace/bun"
+
 	"github.com/onceberg/onceberg/cmd/server/internal/catalog"
 	"github.com/onceberg/onceberg/internal/testkit"
 )
@@ -74,7 +76,7 @@ func TestDirectoriesFromEarlierReleases(t *testing.T) {
 			}
 			c.expect(200, "", "owner", "/owner/tables/t", "") // nobody has checked its write.data.path yet
 			for range 2 {
-				c.check(c.catalog.RecordFolders(t.Context()))
+				c.runUpkeep()
 				if got := c.expect(200, "write", "owner", "/owner/tables/t", "").prefixes(w); got != "/data /first /second" {
 					t.Errorf("without %s: credentials cover %s, want /data /first /second", forgotten, got)
 				}
@@ -85,7 +87,7 @@ func TestDirectoriesFromEarlierReleases(t *testing.T) {
 		}
 		c.forget("iceberg_claims")
 		c.bucket.fail(errUnreachable)
-		c.check(c.catalog.RecordFolders(t.Context()))
+		c.runUpkeep()
 		c.bucket.fail(nil)
 		c.runUntil(func() bool { return c.countClaims("purpose = 'data' AND state = 'current'") == 1 })
 		// An earlier release drops a table and leaves its claims.
@@ -105,7 +107,6 @@ func TestDeniedMetadataFileIsReadLater(t *testing.T) {
 	c.forget("iceberg_claims")
 	c, log := c.withLog()
 	c.bucket.fail(os.ErrPermission)
-	c.check(c.catalog.RecordFolders(t.Context()))
 	c.runUntil(func() bool { return strings.Contains(log.String(), "the server will retry") })
 	c.bucket.fail(nil)
 	c.runUntil(func() bool { return c.countClaims("purpose = 'data' AND state = 'current'") == 1 })
@@ -125,6 +126,31 @@ func (c tenants) runUntil(done func() bool) {
 	defer cancel()
 	running.Go(func() { c.catalog.RunDeletions(ctx) })
 	testkit.Wait(c.t, "the claims", done)
+}
+
+// upkeepNode starts another node, and returns a function that runs one round of its background work.
+func (c tenants) upkeepNode() (runRound func()) {
+	reviews := new(reviewCounter)
+	c.config.DB = c.config.DB.WithQueryHook(reviews)
+	c = c.start()
+	return func() {
+		before := reviews.Load()
+		c.runUntil(func() bool { return reviews.Load() > before })
+	}
+}
+
+// runUpkeep runs the first round of a new node's background work, as after an upgrade.
+func (c tenants) runUpkeep() { c.upkeepNode()() }
+
+// reviewCounter counts the queries for claims to review, which is the last step of a round.
+type reviewCounter struct{ atomic.Int64 }
+
+func (*reviewCounter) BeforeQuery(ctx context.Context, _ *bun.QueryEvent) context.Context { return ctx }
+
+func (n *reviewCounter) AfterQuery(_ context.Context, event *bun.QueryEvent) {
+	if strings.Contains(event.Query, "c.review_at > 0") {
+		n.Add(1)
+	}
 }
 
 func (c tenants) finishPurges() {
@@ -283,7 +309,7 @@ func TestTableCopiedUnderEarlierRelease(t *testing.T) {
 	before.expect(200, "", "reader", "/reader/register", registration("copy", file))
 	before.expect(200, "", "reader", "/reader/tables/copy", setLocation(c.config.Warehouse+"/copy"))
 	c.forget("iceberg_claims", "iceberg_folders WHERE entry_id NOT IN (SELECT id FROM iceberg_tables)")
-	c.check(c.catalog.RecordFolders(t.Context()))
+	c.runUpkeep()
 	c.expect(200, "write", "owner", "/owner/tables/t", "")
 }
 

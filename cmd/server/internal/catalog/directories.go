@@ -6,14 +6,6 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/internal/catalog/database"
 )
 
-// RecordFolders adds claims for the tables, views and namespaces that an earlier release wrote. If
-// Config.Credentials is set, it reads the metadata file of each such table and view once, and
-// checks its directories as [Catalog.CheckFolders] does. Calling it is optional, because
-// [Catalog.RunDeletions] does the same in the background. Several servers may run it concurrently.
-//
-// If the storage is unavailable or denies access, the remaining files are left to RunDeletions.
-func (c *Catalog) RecordFolders(ctx context.Context) error { return c.claims.RecordFolders(ctx) }
-
 // RefusedFolder is a directory that appears in the metadata of a table or view, but that its
 // credentials don't cover.
 type RefusedFolder struct {
@@ -27,7 +19,7 @@ type RefusedFolder struct {
 
 // CheckFolders grants tables and views the directories that they named under an earlier release,
 // such as write.data.path. It returns the directories that it refused because they may contain
-// other tables' files. Unlike [Catalog.RecordFolders], it rechecks directories that were refused
+// other tables' files. Unlike [Catalog.RunDeletions], it rechecks directories that were refused
 // before. If the storage fails for one directory, it checks the rest and then returns that error.
 func (c *Catalog) CheckFolders(ctx context.Context) (refused []RefusedFolder, err error) {
 	found, err := c.claims.CheckFolders(ctx)

@@ -55,7 +55,7 @@ func testUncheckedDirs(t *testing.T, upgrade func(c tenants)) {
 			if round == 2 {
 				c.updateClaims("state = 'current' WHERE state = 'refused'") // release 0.4 did this on a commit
 			} else {
-				c.check(c.catalog.RecordFolders(t.Context()))
+				c.runUpkeep()
 			}
 			c.expect(200, "write", "owner", "/owner/tables/pay", "")
 			for name := range refused {
@@ -176,7 +176,7 @@ func TestRequestsBeforeCheck(t *testing.T) {
 			c.bucket.onCall.Store(new(func(name string) {
 				if strings.HasPrefix(name, w+"/again") {
 					c.bucket.onCall.Store(nil)
-					c.check(c.catalog.RecordFolders(t.Context()))
+					c.runUpkeep()
 				}
 			}))
 			c.expect(403, "", "stranger", table, setLocation(w+"/again"))
@@ -192,7 +192,7 @@ func TestDropAfterRejectedClaim(t *testing.T) {
 	raw := c.config.Warehouse + "/raw"
 	c.put(raw + "/1")
 	file := c.withoutCredentials().expect(200, "", "stranger", "/stranger/tables", newTable("t", withProperty("write.data.path", raw))).metadataLocation()
-	c.check(c.catalog.RecordFolders(t.Context()))
+	c.runUpkeep()
 	c.drop("stranger", "/stranger/tables/t")
 	c.expect(403, "", "stranger", "/stranger/register", registration("t", file))
 }
@@ -245,14 +245,15 @@ func TestCheckWithUnavailableMetadata(t *testing.T) {
 			c.bucket.onOpen.Store(new(func(name string) error {
 				return map[bool]error{true: errUnreachable}[strings.Contains(name, "/archived")]
 			}))
+			runRound := c.upkeepNode()
 			for range 1 + count/16 {
-				c.check(c.catalog.RecordFolders(t.Context()))
+				runRound()
 			}
 			if !c.covers("stranger", "own", w+"/own") || c.covers("stranger", "common", w+"/common") {
 				t.Error("want credentials that cover /own but not /common")
 			}
 			c.bucket.onOpen.Store(nil)
-			c.check(c.catalog.RecordFolders(t.Context()))
+			runRound()
 			if n := c.countClaims("check_result = 'refused'"); n != 2 {
 				t.Errorf("the shared directory was rejected for %d tables, want 2", n)
 			}
@@ -354,7 +355,7 @@ func TestSharedDirectoryCheckCost(t *testing.T) {
 	c.bucket.onList.Store(new(func(string) error { listings.Add(1); return nil }))
 	cost := new(costCounter)
 	c.config.DB = c.config.DB.WithQueryHook(cost)
-	c.check(c.start().catalog.RecordFolders(t.Context()))
+	c.runUpkeep()
 	if n := c.countClaims("purpose = 'data' AND check_result = 'passed'"); n != count || listings.Load() != 1 || cost.rows.Load() > 10*count {
 		t.Errorf("%d claims passed after %d listings and %d rows, want %d after 1 listing and at most %d rows",
 			n, listings.Load(), cost.rows.Load(), count, 10*count)

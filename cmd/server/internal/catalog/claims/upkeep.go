@@ -32,19 +32,6 @@ const (
 	maxRecordWait = 10 * time.Second
 )
 
-// RecordFolders adds and checks the claims for data written by an earlier release. Files that the
-// storage fails to return are left to [Keeper.Run].
-func (k *Keeper) RecordFolders(ctx context.Context) error {
-	err := k.recordFromDatabase(ctx)
-	if err == nil && k.config.Credentials != nil {
-		_, err = k.readAndCheck(ctx, database.Unread, k.isDue)
-	}
-	if err != nil && !isStorageFailure(err) {
-		return fmt.Errorf("catalog: record table directories: %w", err)
-	}
-	return nil
-}
-
 // recordFromDatabase adds the claims that can be derived from the database alone.
 func (k *Keeper) recordFromDatabase(ctx context.Context) error {
 	if err := k.recordNamespaces(ctx); err != nil {
