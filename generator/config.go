@@ -86,9 +86,6 @@ type Config struct {
 	// Rules declares or overrides what operations do, keyed by operationId.
 	Rules map[string]plan.StatedRule `yaml:"rules"`
 
-	// Models may be 2, the only version of the generated types. It has no effect, but the previous
-	// release's manual tells every project to set it.
-	Models int `yaml:"models"`
 	// ValidateRequests makes the handlers enforce enum, const, pattern, lengths, ranges and
 	// formats.
 	ValidateRequests bool `yaml:"validate"`
@@ -178,14 +175,6 @@ func (c Settings) checkValues() error {
 	}
 	if err := module.CheckImportPath(c.Runtime); err != nil {
 		return fmt.Errorf("runtime: %w", err)
-	}
-	return c.checkModels()
-}
-
-func (c Config) checkModels() error {
-	if c.Models != 0 && c.Models != 2 {
-		return fmt.Errorf("models: %d is not supported; remove this setting, "+
-			`and follow "One version of the models" in onceberg's CHANGELOG.md`, c.Models)
 	}
 	return nil
 }

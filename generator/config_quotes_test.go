@@ -12,17 +12,17 @@ import (
 func TestReadConfigValueSpellings(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{
-		`{models: "2", validate: "true", go-names: 'False'}`,
-		"%YAML 1.2\n---\nmodels: 2",
-		`{models: 2.0, validate: yes, raw: null}`,
-		`{package: &two "2", models: *two, <<: {validate: "on"}}`,
+		`{package: "2", validate: "false", go-names: 'True'}`,
+		"%YAML 1.2\n---\npackage: 2\nvalidate: false\ngo-names: true",
+		`{package: 2, validate: no, go-names: yes, raw: null}`,
+		`{out: &two "2", package: *two, <<: {validate: "off", go-names: "on"}}`,
 	} {
 		file := filepath.Join(t.TempDir(), generator.ConfigFile)
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if c, err := generator.ReadConfig(file); err != nil || c.Models != 2 || !c.ValidateRequests || c.GoNames {
-			t.Errorf("ReadConfig(%q) = %+v, %v; want Models 2, ValidateRequests true and GoNames false", text, c, err)
+		if c, err := generator.ReadConfig(file); err != nil || c.Package != "2" || c.ValidateRequests || !c.GoNames {
+			t.Errorf("ReadConfig(%q) = %+v, %v; want Package 2, ValidateRequests false and GoNames true", text, c, err)
 		}
 	}
 }

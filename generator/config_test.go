@@ -15,9 +15,7 @@ func TestReadConfigErrors(t *testing.T) {
 		"raw: {Thing: true}":                 "line 1: raw: expected a list",
 		"spec: a\nalso: createView":          "line 2: also: expected a list",
 		"doc-comments: {from: spec}":         "line 1: doc-comments: expected text",
-		"models: two":                        "line 1: models: expected a whole number",
-		"models: 1.5":                        "expected a whole number",
-		`models: ""`:                         "expected a whole number",
+		"models: 2":                          "line 1: unknown key models",
 		"validate: 1":                        "expected true or false",
 		"only:\n- a\n- [b]":                  "line 3: only: expected text",
 		"rules: {a: drop}":                   "line 1: rules: expected a mapping",
@@ -30,7 +28,7 @@ func TestReadConfigErrors(t *testing.T) {
 		"---\n# none\n---\ncolour: red\n---": "line 4: unknown key colour",
 		"also: [*]":                          "line 1: invalid YAML",
 		"# caf\xe9\nspec: caf\xe9\n":         "line 2: the text is not valid UTF-8",
-		"models: two\ncolour: red":           "\nline 2: unknown key colour",
+		"validate: two\ncolour: red":         "\nline 2: unknown key colour",
 		"spec: a\nspec: b":                   `line 2: mapping key "spec" already defined at line 1`,
 	} {
 		file := filepath.Join(t.TempDir(), "onceberg.yaml")

@@ -30,8 +30,6 @@ func readYAML(path string, into any) error {
 // maxEntries leaves room for a summary of every operation and schema in the largest specs.
 const maxEntries = 200_000
 
-var numberOrBool = regexp.MustCompile(`^(?i:\d+|true|false)$`)
-
 // DecodeSettings decodes YAML into the struct or map that into points to. The error has one line
 // per unknown key or mistyped value.
 func DecodeSettings(text string, into any) error {
@@ -48,9 +46,9 @@ func DecodeSettings(text string, into any) error {
 	if err := checkNode(root); err != nil {
 		return err
 	}
-	// Templating tools tend to quote numbers and booleans. Unquoted, they still decode into strings.
+	// Templating tools tend to quote booleans. Unquoted, they still decode into strings.
 	for _, n := range root.Content {
-		if numberOrBool.MatchString(n.Value) {
+		if strings.EqualFold(n.Value, "true") || strings.EqualFold(n.Value, "false") {
 			n.Tag, n.Style = "", 0
 		}
 	}
@@ -70,7 +68,7 @@ var (
 	unknownKey = regexp.MustCompile(`^field (.*) not found in type .*`)
 	wrongType  = regexp.MustCompile(`(?s)^cannot construct .* into (\[\]|)(\S+)$`)
 	expected   = map[string]string{
-		"[]": "a list such as [a, b]", "bool": "true or false", "int": "a whole number", "string": "text", "generator.DocComments": "text",
+		"[]": "a list such as [a, b]", "bool": "true or false", "string": "text", "generator.DocComments": "text",
 	}
 )
 

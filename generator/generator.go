@@ -76,15 +76,11 @@ func (c Settings) AnalyzeForComparison(spec []byte) (*Analysis, error) {
 	used.Rules = c.Rules
 	used.Also = c.Also
 	used.Except = c.Except
-	used.Models = c.Models
 	used.GoNames = c.GoNames
 	used.Overlays = c.Overlays
 	used.ValidateRequests = c.ValidateRequests
 	if c.Router == setting.RouterNone {
 		used.Router = setting.RouterNone
-	}
-	if err := used.checkModels(); err != nil {
-		return nil, c.Source.NameInError(err)
 	}
 	a, err := analyze(spec, used, true)
 	if err != nil {

@@ -33,7 +33,7 @@ rules:
 raw:
   - A
   - B
-models: 2
+validate: true
 `,
 	"api.yaml": `openapi: 3.1.0
 info: {title: "Mail", version: '1'}

@@ -351,32 +351,12 @@ func TestDiffNamesSealedOperations(t *testing.T) {
 	}
 }
 
-func TestModels2HasNoEffect(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	writeFile(t, filepath.Join(dir, "desk.yaml"), desk)
-	plain := filepath.Join(dir, "plain.yaml")
-	writeFile(t, plain, "spec: desk.yaml\n")
-	withModels := filepath.Join(dir, "models.yaml")
-	writeFile(t, withModels, "spec: desk.yaml\nmodels: 2\n")
-	if r := gen("", "--config", plain); r.code != 0 {
-		t.Fatalf("gen failed: %s", r.stderr)
-	}
-	for _, args := range [][]string{{"check", "--config", withModels}, {"check", "--config", plain, "--models", "2"}} {
-		if r := gen("", args...); r.code != 0 || r.stderr != "" {
-			t.Errorf("gen %q: exit code %d, want 0 and no warning:\n%s", args, r.code, r.stderr)
-		}
-	}
-}
-
 func TestHelp(t *testing.T) {
 	t.Parallel()
 	names := []string{"generate", "check", "report", "diff", "import", "init", "vendor"}
 	config := reflect.TypeFor[generator.Config]()
 	for field := range config.Fields() {
-		if key := field.Tag.Get("yaml"); key != "models" {
-			names = append(names, "--"+key)
-		}
+		names = append(names, "--"+field.Tag.Get("yaml"))
 	}
 	r := gen("", "--help")
 	for _, name := range names {

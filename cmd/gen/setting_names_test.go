@@ -41,7 +41,6 @@ func TestHeavyMessagesNameFlagOrKey(t *testing.T) {
 		{analysing, keyed, "spec", "''", `--spec: missing; pass your spec with this flag, or run "gen init"`, "set spec in FILE or use --spec"},
 		{analysing, keyed, "spec", "nowhere", "--spec: open", " spec: open"},
 		{analysing, keyed, "package", "a-b", "--package: ", " package: "},
-		{analysing + " diff", keyed, "models", "1", "--models: 1", " models: 1"},
 		{analysing, keyed, "doc-comments", "summaries", "--summaries: missing; --doc-comments is", " summaries: missing; doc-comments is"},
 		{analysing + " diff", keyed, "only", "[b]", "--only: the ", " only: the "},
 		{analysing + " diff", keyed, "only", "[read]", "under --only, or under --except if", "under only in FILE, or under except in FILE if"},
