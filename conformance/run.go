@@ -236,7 +236,8 @@ func (r Result) lastErrorStatus() int {
 func connect(ctx context.Context, t Target, o Options) (*rest.Client, error) {
 	client, err := rest.Connect(ctx, rest.Target{
 		URL: t.URL, Warehouse: t.Warehouse, Prefix: t.Prefix, ParentNamespace: t.ParentNamespace, Header: t.Header,
-		Token: t.Token, NewToken: t.NewToken, SecondToken: t.SecondToken, OAuth: (*rest.OAuth)(t.OAuth), SecondOAuth: (*rest.OAuth)(t.SecondOAuth),
+		Token: t.Token, NewToken: t.NewToken, SecondToken: t.SecondToken,
+		OAuth: (*rest.OAuth)(t.OAuth), SecondOAuth: (*rest.OAuth)(t.SecondOAuth),
 		SigV4: (*rest.SigV4)(t.SigV4), TLS: t.TLS, BaseLocation: t.BaseLocation,
 	}, rest.Limits{Timeout: o.Timeout, WaitReady: o.WaitReady, Connections: 2 * (o.Duplicates + cmp.Or(o.Parallel, runner.MaxParallel))})
 	if err != nil {

@@ -55,7 +55,7 @@ func (g *Guard) locate(r *http.Request, point *entry.Point, state *requestState,
 // countsAsCatalog reports whether the guard may send catalog subrequests for an operation that has
 // no rule.
 func countsAsCatalog(p entry.Position, op *Operation) bool {
-	if op.Idempotent && op.isNonIceberg() {
+	if op.isKeyedNonIceberg() {
 		return false
 	}
 	return p.IsProtected || op.Idempotent || op.Rule != nil

@@ -274,7 +274,7 @@ func (s *servedOperations) hasInner(e endpoint) bool {
 	if op == nil {
 		return false
 	}
-	return (op.Idempotent && op.isNonIceberg()) || s.implemented[op.Endpoint()]
+	return op.isKeyedNonIceberg() || s.implemented[op.Endpoint()]
 }
 
 // hasOnlyOtherVersion reports whether e's route has generated handlers, but neither one for e's own

@@ -100,7 +100,8 @@ func (x *exchange) report(reason string, status int, e *Error, level slog.Level)
 	case e == nil:
 		x.observe(EventCorrected)
 		attrs := []slog.Attr{slog.String("method", x.r.Method), slog.Int("status", status), slog.String("rule", reason)}
-		x.log().LogAttrs(x.r.Context(), slog.LevelInfo, "response replaced by a success", append(attrs, x.state.subjectAttrs(x.r, status)...)...)
+		attrs = append(attrs, x.state.subjectAttrs(x.r, status)...)
+		x.log().LogAttrs(x.r.Context(), slog.LevelInfo, "response replaced by a success", attrs...)
 	default:
 		if e.Type == TypeStateUnknown {
 			x.observe(EventUnknown)

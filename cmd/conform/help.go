@@ -15,7 +15,8 @@ var flagGroups = []struct{ title, flags string }{
 	{"Reports", "verbose html json junit markdown annotations"},
 	{"Known problems", "baseline write-baseline"},
 	{"Catalog", "warehouse prefix parent-namespace base-location header keep"},
-	{"Authentication", "token credential oauth2-server-uri scope audience oauth2-basic sigv4 sigv4-region new-token second-token second-credential"},
+	{"Authentication", "token credential oauth2-server-uri scope audience oauth2-basic sigv4 sigv4-region " +
+		"new-token second-token second-credential"},
 	{"TLS", "ca-cert client-cert client-key"},
 	{"Timing and load", "wait-ready timeout retry-timeout lifetime-wait pause parallel duplicates"},
 }

@@ -196,7 +196,8 @@ func (b *builder) setForm(op *Operation, at document.Pointer, repaired *document
 	if !op.FormAsValues {
 		op.FormLists, op.FormAsJSON = lists, repaired.IsRawJSON()
 	} else if delimited != "" && !b.opts.TableOnly {
-		b.warn(at.To("encoding", delimited), "the form is url.Values in Go, and its lists are neither split nor checked; do both in your function")
+		b.warn(at.To("encoding", delimited),
+			"the form is url.Values in Go, and its lists are neither split nor checked; do both in your function")
 	}
 }
 

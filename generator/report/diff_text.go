@@ -64,7 +64,8 @@ func (d Diff) totals() (text string) {
 		text += count(len(d.Requests), "change affects", "changes affect") + " requests that used to be accepted\n"
 	}
 	if len(d.Go) > 0 {
-		text += fmt.Sprintf("%s, %d may break your code\n", count(len(d.Go), "Go symbol differs", "Go symbols differ"), d.breakingGoChanges())
+		text += fmt.Sprintf("%s, %d may break your code\n",
+			count(len(d.Go), "Go symbol differs", "Go symbols differ"), d.breakingGoChanges())
 	}
 	breaking := slices.DeleteFunc(slices.Clone(d.Changes), func(c Change) bool { return len(c.Breaks) == 0 })
 	return text + fmt.Sprintf("%s, %d may break clients or servers\n", count(len(d.Changes), "difference", "differences"), len(breaking))

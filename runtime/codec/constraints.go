@@ -188,7 +188,8 @@ func (v *validator) constrainedShape(cs *linkedConstraints, name string, depth i
 		return cs.patterns[i][1]
 	}
 	for _, c := range cs.conditions {
-		if shape := cmp.Or(v.fieldShape(c.then.orAny(), nil, name, depth), v.fieldShape(c.otherwise.orAny(), nil, name, depth)); shape != nil {
+		shape := cmp.Or(v.fieldShape(c.then.orAny(), nil, name, depth), v.fieldShape(c.otherwise.orAny(), nil, name, depth))
+		if shape != nil {
 			return shape
 		}
 	}

@@ -54,6 +54,7 @@ func TestReplayIsAuthorizedByNearestRead(t *testing.T) {
 		e.Any("/*", echo.WrapHandler(h))
 		return e
 	}
+	statedLoad := &runtime.Rule{Effect: "unknown", Name: "path", Load: table}
 	nonIceberg := keyed("POST", "/orders/{id}/cancel", 200, unknown)
 	nonIceberg.CheckKey = func(string) error { return nil }
 	for name, c := range map[string]struct {
@@ -62,26 +63,38 @@ func TestReplayIsAuthorizedByNearestRead(t *testing.T) {
 		unimplemented string
 		notIn         string
 	}{
-		"PUT":    {operations: withReads(keyed("PUT", table, 200, unknown), list, table), request: "PUT " + tableURL, read: tableURL},
-		"PATCH":  {operations: withReads(keyed("PATCH", table, 200, unknown), list, table), request: "PATCH " + tableURL, read: tableURL},
-		"action": {operations: withReads(keyed("POST", table+"/a/{b}", 200, unknown), list, table), request: "POST " + tableURL + "/a/b", read: tableURL},
+		"PUT":   {operations: withReads(keyed("PUT", table, 200, unknown), list, table), request: "PUT " + tableURL, read: tableURL},
+		"PATCH": {operations: withReads(keyed("PATCH", table, 200, unknown), list, table), request: "PATCH " + tableURL, read: tableURL},
+		"action": {
+			operations: withReads(keyed("POST", table+"/a/{b}", 200, unknown), list, table),
+			request:    "POST " + tableURL + "/a/b", read: tableURL,
+		},
 		"custom method": { // http.ServeMux has no such patterns
-			operations: withReads(keyed("POST", table+":undrop", 200, unknown), list, table), request: "POST " + tableURL + ":undrop", read: tableURL,
+			operations: withReads(keyed("POST", table+":undrop", 200, unknown), list, table),
+			request:    "POST " + tableURL + ":undrop", read: tableURL,
 			notIn: "Middleware Protect",
 		},
 		"a nearer read": {
-			operations: withReads(keyed("PUT", table+"/tags/{tag}", 200, unknown), list, table, table+"/tags"), request: "PUT " + tableURL + "/tags/x", read: tableURL + "/tags",
+			operations: withReads(keyed("PUT", table+"/tags/{tag}", 200, unknown), list, table, table+"/tags"),
+			request:    "PUT " + tableURL + "/tags/x", read: tableURL + "/tags",
 		},
 		"the nearest read is not implemented": {
-			operations: withReads(keyed("PUT", table+"/tags", 200, unknown), list, table, table+"/tags"), request: "PUT " + tableURL + "/tags", read: tableURL,
+			operations: withReads(keyed("PUT", table+"/tags", 200, unknown), list, table, table+"/tags"),
+			request:    "PUT " + tableURL + "/tags", read: tableURL,
 			unimplemented: tableURL + "/tags",
 		},
 		"a stated load": {
-			operations: withReads(keyed("PUT", table+"/tags", 200, &runtime.Rule{Effect: "unknown", Name: "path", Load: table}), list, table, table+"/tags"),
+			operations: withReads(keyed("PUT", table+"/tags", 200, statedLoad), list, table, table+"/tags"),
 			request:    "PUT " + tableURL + "/tags", read: tableURL,
 		},
-		"code of earlier releases": {operations: withReads(keyed("PUT", table, 200, nil), list, table), request: "PUT " + tableURL, read: tableURL},
-		"non-Iceberg API":          {operations: withReads(nonIceberg, "/orders", "/orders/{id}"), request: "POST /orders/1/cancel", read: "/orders/1", notIn: "Protect"},
+		"code of earlier releases": {
+			operations: withReads(keyed("PUT", table, 200, nil), list, table),
+			request:    "PUT " + tableURL, read: tableURL,
+		},
+		"non-Iceberg API": {
+			operations: withReads(nonIceberg, "/orders", "/orders/{id}"),
+			request:    "POST /orders/1/cancel", read: "/orders/1", notIn: "Protect",
+		},
 	} {
 		for position, serve := range servers {
 			if strings.Contains(c.notIn, position) {
@@ -93,7 +106,8 @@ func TestReplayIsAuthorizedByNearestRead(t *testing.T) {
 					server := serve(guardOn(t, newRecords(t), runtime.Config{}), c.operations, object.serve)
 					wantResponse(t, send(server, c.request, key), 200, `{"data":"private"}`, false)
 					wantResponse(t, send(server, c.request, key), 200, `{"data":"private"}`, true)
-					if got := slices.DeleteFunc(object.seen, func(path string) bool { return path == c.unimplemented }); !slices.Equal(got, []string{c.read}) {
+					got := slices.DeleteFunc(object.seen, func(path string) bool { return path == c.unimplemented })
+					if !slices.Equal(got, []string{c.read}) {
 						t.Errorf("the guard sent subrequests to %q, want only %s", got, c.read)
 					}
 					for _, status := range []int{http.StatusForbidden, http.StatusBadRequest, http.StatusConflict} {

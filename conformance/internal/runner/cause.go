@@ -180,9 +180,10 @@ var explanations = map[Cause]Explanation{
 		Advice: "Store the key even when the request needs no change.",
 	},
 	TokenBoundKey: {
-		Title:  "A key works only with the token that first sent it",
-		Why:    "Clients refresh their tokens between retries.",
-		Advice: "Bind keys to the principal instead of the token. If you set --new-token, first check that it belongs to the same principal.",
+		Title: "A key works only with the token that first sent it",
+		Why:   "Clients refresh their tokens between retries.",
+		Advice: "Bind keys to the principal instead of the token. " +
+			"If you set --new-token, first check that it belongs to the same principal.",
 	},
 	MergedRequests: {
 		Title:    "Identical requests are deduplicated although they don't share a key",

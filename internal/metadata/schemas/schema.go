@@ -97,7 +97,10 @@ func (d *decoder) readSchema(text rawjson.Value) (*Schema, error) {
 	case lengthOfNames(fields, 0) > maxNames:
 		return nil, invalid(fmt.Errorf("the combined length of all full column names exceeds %d bytes", maxNames))
 	}
-	s := &Schema{columns: map[int]*Column{}, names: map[string]*Column{}, shadowed: map[string]*Column{}, text: text, invalidDefault: d.invalidDefault}
+	s := &Schema{
+		columns: map[int]*Column{}, names: map[string]*Column{}, shadowed: map[string]*Column{},
+		text: text, invalidDefault: d.invalidDefault,
+	}
 	if err := s.addColumns(fields, nil, ""); err != nil {
 		return nil, invalid(err)
 	}

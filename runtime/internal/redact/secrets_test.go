@@ -63,11 +63,14 @@ func TestRemoveSecrets(t *testing.T) {
 }
 
 func TestPolicySelectsSecretFields(t *testing.T) {
-	const body = `{"a/b":["plain","` + signedURL + `"],"s3.secret-access-key":"x","config":{"token":"01234567","region":"r"},"storage-credentials":[{}]}`
+	const body = `{"a/b":["plain","` + signedURL + `"],"s3.secret-access-key":"x",` +
+		`"config":{"token":"01234567","region":"r"},"storage-credentials":[{}]}`
 	for want, policy := range map[string]redact.Policy{
 		"/a~1b/1 /s3.secret-access-key /config/token":                      {},
 		"/a~1b/1 /s3.secret-access-key /config/token /storage-credentials": {UsesIcebergNames: true},
-		"/declared /s3.secret-access-key /config/token":                    {Secrets: []redact.Secret{{Pointer: "/declared"}}, StoredFields: []string{"a/b"}},
+		"/declared /s3.secret-access-key /config/token": {
+			Secrets: []redact.Secret{{Pointer: "/declared"}}, StoredFields: []string{"a/b"},
+		},
 	} {
 		var pointers []string
 		for _, secret := range policy.SecretsIn([]byte(body)) {
