@@ -99,7 +99,7 @@ func newHistory(ctx context.Context, seed uint64, isApplied bool) (*history, []c
 func isRejection(status int) bool { return status >= 400 && status < 500 }
 
 // hidesTransaction reports whether the events have left a table that adds a snapshot in the same
-// state as a real conflict would. docs/library/guarantees.md lists these limits.
+// state as a real conflict would. docs/library/handlers.md lists these limits.
 func (h *history) hidesTransaction(ch change) bool {
 	events := h.events[ch.table]
 	return ch.snapshot != 0 && (slices.Contains(events, "register") || h.omitsUUID && slices.Contains(events, "recreate"))

@@ -6,7 +6,7 @@ import (
 )
 
 // limit describes a kind of cell that no response can save without harming other cells. Any limit
-// that users can run into must also be documented in docs/library/guarantees.md.
+// that users can run into must also be in docs/library/guarantees.md, or a page that it links to.
 type limit struct {
 	reason string
 	harm   harm // the harms that the limit excuses
