@@ -21,7 +21,7 @@ require (
 	github.com/klauspost/compress v1.21.1
 	github.com/labstack/echo/v4 v4.16.6
 	github.com/oapi-codegen/nullable v1.2.0
-	github.com/onceberg/onceberg v0.0.0-20270110081125-62b7bfdd5f6f
+	github.com/onceberg/onceberg v0.0.0-20270110092302-99f3ff255217
 	github.com/prometheus/client_golang v1.25.0
 	github.com/spf13/cobra v1.10.2
 	github.com/spf13/pflag v1.1.0
